@@ -252,9 +252,17 @@ export const deleteResponseSchema = object({
   ...recordBeforeFields,
 });
 
+export const failedConditionSchema = object({
+  index: whole,
+  /** Absent for a condition on a range. */
+  createRevision: optional(whole),
+});
+
 export const transactionResponseSchema = object({
   succeeded: flag,
   revision: whole,
+  /** The conditions that did not hold, unless they are no longer remembered. */
+  failed: optional(listOf(failedConditionSchema)),
   /** The results, in the order of the operations. */
   results: optional(listOf(anything)),
   /** The transaction succeeded, but its results are too long to send or to remember. */

@@ -19,7 +19,13 @@ import type { Gateway } from "../../gateway.ts";
 import { type Changes, changeAnswer, dryRunAnswer } from "../collections/change-answer.ts";
 import type { SentValue } from "../request/body.ts";
 import type { RequestView } from "../request/request-view.ts";
-import { jsonAnswer, type PlainResponse, plainHeaders, writeHeaders } from "../response/answer.ts";
+import {
+  type Answering,
+  jsonAnswer,
+  type PlainResponse,
+  plainHeaders,
+  writeHeaders,
+} from "../response/answer.ts";
 import {
   commandRefusedResponse,
   errorHeaders,
@@ -29,7 +35,7 @@ import {
   writeFailedResponse,
 } from "../response/error-response.ts";
 import { isLarge, LargeAnswer, type LargeAnswers } from "../response/large-answers.ts";
-import { writeTiming } from "../response/server-timing.ts";
+import { withTiming, writeTiming } from "../response/server-timing.ts";
 import type { RouteCall } from "../routing/route.ts";
 import { requestFingerprintOf, submitRepeatable } from "../sessions/retries.ts";
 import { type ShownKeys, transactionAnswer } from "../transactions/answer.ts";
@@ -60,9 +66,16 @@ export type WriteCall = ForwardedCall & {
   readonly body: Buffer | SentValue | undefined;
 };
 
+export type Completion = (
+  result: KvResult,
+  answer: (completed: KvResult) => PlainResponse,
+) => Answering;
+
 interface WriteOptions extends Omit<Writer, "request" | "answers"> {
   /** See `RepeatableWrite`. */
   readonly earlierCommand?: () => Uint8Array;
+  /** Completes a result of feature level 13 before it is answered (../level-13.ts). */
+  readonly complete?: Completion | undefined;
 }
 
 export function submit(
@@ -77,7 +90,7 @@ export function submit(
 export function runWrite(
   { gateway, deps, request, query, header, body }: WriteCall,
   command: Uint8Array,
-  { key, shownKeys, changes, clocks, earlierCommand }: WriteOptions = { key: "" },
+  { key, shownKeys, changes, clocks, earlierCommand, complete }: WriteOptions = { key: "" },
 ): Promise<PlainResponse> {
   const writer = { request, answers: deps.answers, key, shownKeys, changes, clocks };
   const milestones: Milestones | undefined = query.explain === true ? { takenMs: 0 } : undefined;
@@ -85,14 +98,17 @@ export function runWrite(
   const isRepeatable = header.Session !== undefined || header["Idempotency-Key"] !== undefined;
   const requestFingerprint = isRepeatable ? requestFingerprintOf(request, bytesOf(body)) : 0;
   return new Promise((resolve) => {
+    const answerTo = (outcome: WriteOutcome): Answering => {
+      if (outcome.kind !== "applied") {
+        const tried = changes === "collection" ? dryRunAnswer(outcome, command) : undefined;
+        return tried ?? writeFailedResponse(outcome);
+      }
+      if (complete === undefined) return resultAnswer(outcome.result, writer);
+      return complete(outcome.result, (result) => resultAnswer(result, writer));
+    };
     const done = (outcome: WriteOutcome): void => {
-      const answer =
-        outcome.kind === "applied"
-          ? resultAnswer(outcome.result, writer)
-          : ((changes === "collection" ? dryRunAnswer(outcome, command) : undefined) ??
-            writeFailedResponse(outcome));
-      if (milestones !== undefined) answer.headers["Server-Timing"] = writeTiming(milestones);
-      resolve(answer);
+      const answer = answerTo(outcome);
+      resolve(milestones === undefined ? answer : withTiming(answer, writeTiming(milestones)));
     };
     if (isRepeatable) {
       const write = { command, requestFingerprint, earlierCommand, forward, milestones };

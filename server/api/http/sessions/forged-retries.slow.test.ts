@@ -83,9 +83,19 @@ async function start(context: TestContext, way: "key" | "session") {
   const write = (token: string, number: number, what: Write) =>
     send(token, what, way === "key" ? `Idempotency-Key: k${number}` : `Session: ${id};${number};1`);
   const compact = () => dropHistory(gateway);
-  return { ...tokens, gateway, put, write, compact };
+  return { ...tokens, gateway, send, put, write, compact };
 }
 
+function conditional(condition: object, query = ""): Write {
+  const then = [{ op: "delete", key: "shop/none" }];
+  return padded({
+    line: `POST /v1/txn${query}`,
+    body: JSON.stringify({ compare: [condition], then }),
+  });
+}
+
+const ABSENT = { key: "bank/a", target: "exists", value: false };
+const UNCHANGED = { prefix: "bank/", target: "changed", value: 1 };
 const OWN = { op: "put", key: "shop/b", value: "1" };
 const GET = { op: "get", key: "bank/a" };
 const RANGE = { op: "range", prefix: "bank/" };
@@ -123,6 +133,31 @@ for (const way of ["key", "session"] as const) {
       assert.match(answer.body, /"omitted"/u);
       assert.equal(gateway.reader.revision, revision);
       assert.equal((await write(root, at + 1, honest)).body, first.body);
+    }
+  });
+
+  test(`only a retry that reads the same keys learns which conditions failed: ${way}`, async (context) => {
+    const { root, gateway, write } = await start(context, way);
+    const SHOP = { ...BANK, prefix: "shop/" };
+    const issue = (...roles: (typeof BANK & { db?: number })[]) =>
+      giveToken(gateway, { name: "root", roles });
+    const shop = await issue(SHOP);
+    const third = await issue({ ...BANK, db: 3 }, { ...SHOP, db: 3 });
+    const next = await issue(BANK, SHOP);
+    const forgeries = [
+      [conditional(ABSENT), shop, conditional({ ...ABSENT, key: "shop/a" })],
+      [conditional(ABSENT), shop, transaction([OWN])],
+      [conditional(ABSENT), shop, padded({ line: "PUT /v1/kv/shop/a", body: "" })],
+      [conditional(ABSENT), third, conditional(ABSENT, "?db=3")],
+      [conditional(UNCHANGED), shop, conditional({ ...UNCHANGED, prefix: "shop/" })],
+    ] as const;
+    for (const [at, [honest, token, forged]] of forgeries.entries()) {
+      const first = await write(root, at + 1, honest);
+      const { failed, ...rest } = JSON.parse(first.body);
+      assert.equal(failed.length, 1);
+      const answer = await write(token, at + 1, colliding(forged, honest));
+      assert.deepEqual(JSON.parse(answer.body), rest, `${at}`);
+      assert.equal((await write(next, at + 1, honest)).body, first.body);
     }
   });
 
@@ -165,6 +200,20 @@ for (const way of ["key", "session"] as const) {
     assert.deepEqual(JSON.parse((await write(next, 1, what)).body), expected);
   });
 }
+
+test("the outcome of a write names failed conditions only to a token that may read them", async (context) => {
+  const { root, gateway, send, write } = await start(context, "key");
+  const shop = await giveToken(gateway, { name: "root", roles: [{ ...BANK, prefix: "shop/" }] });
+  for (const [at, condition] of [ABSENT, UNCHANGED].entries()) {
+    const first = JSON.parse((await write(root, at, conditional(condition))).body);
+    const { failed: _failed, ...rest } = first;
+    for (const line of [`GET /v1/requests/k${at}`, `POST /v1/requests/k${at}/settle`]) {
+      const told = async (token: string) =>
+        JSON.parse((await send(token, { line, body: "" })).body);
+      assert.deepEqual([(await told(root)).answer, (await told(shop)).answer], [first, rest]);
+    }
+  }
+});
 
 test("without tokens, a session repeats values that have left the history", async (context) => {
   const { port, gateway, close } = await startFixture();

@@ -47,7 +47,7 @@ export function transactionAnswer(
   headers: Record<string, string>,
   { request, answers, clocks, isRead }: Asker,
 ): PlainResponse {
-  const before = `{"succeeded":${done.succeeded},"revision":${done.revision}`;
+  const before = `{"succeeded":${done.succeeded},"revision":${done.revision}${failedJson(done)}`;
   if (done.results === "omitted") return jsonAnswer(`${before},"omitted":"results"}`, headers);
   const shown = done.succeeded ? keys.whenMet : keys.otherwise;
   const bytes = shown.reduce((sum, { length }) => sum + length, bytesOf(done.results));
@@ -62,6 +62,15 @@ export function transactionAnswer(
   }
   const pieces = resultsInPieces(`${before},"results":[`, done.results, shown, clocks);
   return answer.send(headers, jsonLine(joined(pieces)));
+}
+
+/** Returns an additional field with a comma in front, or nothing. */
+function failedJson({ failed }: TransactionDone): string {
+  if (failed === undefined) return "";
+  const named = failed.map(({ at, keys, createRevision }) =>
+    "key" in keys ? `{"index":${at},"createRevision":${createRevision}}` : `{"index":${at}}`,
+  );
+  return `,"failed":[${named}]`;
 }
 
 /** Returns the size of the values and keys in the results. */

@@ -18,11 +18,15 @@ import {
   union,
   type Writer,
 } from "../../1-store/bytes/format.ts";
+import { databaseOf, keyIn, nameOf } from "../../1-store/records/database.ts";
+import type { ByteString } from "../../1-store/records/record.ts";
+import type { Range } from "../command/operation.ts";
 import { DESCRIPTION, ELEMENTS } from "./element-result.ts";
 import { NESTED_DONE } from "./nested-result.ts";
 import type {
   AnsweredRecord,
   BlockDone,
+  FailedCompare,
   KeyedAnswer,
   KvResult,
   OperationResult,
@@ -169,9 +173,56 @@ const OPERATION_RESULTS: PortableFormat<TransactionDone["results"]> = {
   },
 };
 
+/** A key or a bound with its database, whose mark is no byte. */
+const KEY: PortableFormat<ByteString> = {
+  write(writer, key) {
+    writer.uint(databaseOf(key));
+    writer.latin1(nameOf(key));
+  },
+  read: (reader) => keyIn(reader.uint(), reader.latin1()),
+};
+const RANGE = struct<Range<ByteString>, Reader, Writer>({ start: KEY, end: optional(KEY) });
+
+const KEYS: PortableFormat<FailedCompare["keys"]> = {
+  write(writer, keys) {
+    FLAG.write(writer, "key" in keys);
+    if ("key" in keys) KEY.write(writer, keys.key);
+    else RANGE.write(writer, keys);
+  },
+  read: (reader) => (FLAG.read(reader) ? { key: KEY.read(reader) } : RANGE.read(reader)),
+};
+
+const FAILED = list(
+  UINT,
+  struct<FailedCompare, Reader, Writer>({ at: UINT, createRevision: UINT, keys: KEYS }),
+);
+
+/** `named`: the transaction has failed, and its failed conditions follow the results. */
+const VERDICT = choice("failed", "succeeded", "named");
+
+const TRANSACTION: PortableFormat<TransactionDone> = {
+  write(writer, { succeeded, revision, results, failed }) {
+    const verdict = succeeded ? "succeeded" : "failed";
+    VERDICT.write(writer, failed === undefined ? verdict : "named");
+    writer.uint(revision);
+    OPERATION_RESULTS.write(writer, results);
+    if (failed !== undefined) FAILED.write(writer, failed);
+  },
+  read(reader) {
+    const verdict = VERDICT.read(reader);
+    const done: TransactionDone = {
+      kind: "transaction",
+      succeeded: verdict === "succeeded",
+      revision: reader.uint(),
+      results: OPERATION_RESULTS.read(reader),
+    };
+    return verdict === "named" ? { ...done, failed: FAILED.read(reader) } : done;
+  },
+};
+
 const OF_STEPS = {
   ...OF_OPERATIONS,
-  transaction: [11, { succeeded: FLAG, revision: UINT, results: OPERATION_RESULTS }],
+  transaction: [11, TRANSACTION],
 } as const;
 
 const STEP_RESULT: PortableFormat<StepResult> = union("kind", OF_STEPS);

@@ -3,6 +3,7 @@ import type { Int64 } from "../../../../storage/index.ts";
 import type { ByteString, KvRecord } from "../../1-store/records/record.ts";
 import type { KeyedRecord } from "../../1-store/records/record-store.ts";
 import type { ElementOf } from "../command/collection-operation.ts";
+import type { Keys } from "../command/nested-transaction.ts";
 import type { NestedDone } from "./nested-result.ts";
 
 /**
@@ -100,6 +101,20 @@ export interface TransactionDone {
   readonly revision: number;
   /** In the order of the operations; omitted if they are no longer remembered. */
   readonly results: readonly OperationResult[] | "omitted";
+  /**
+   * The conditions that did not hold, in their order. Absent if all held, if they are no longer
+   * remembered, in the steps of a run, and for a command below feature level 14.
+   */
+  readonly failed?: readonly FailedCompare[];
+}
+
+export interface FailedCompare {
+  /** The position among the conditions, from 0. */
+  readonly at: number;
+  /** What the condition has read. Only a caller that may read this is told the rest again. */
+  readonly keys: Keys<ByteString>;
+  /** That of the key before the transaction; 0 for an absent key, and for a range. */
+  readonly createRevision: number;
 }
 
 export type StepResult = OperationResult | TransactionDone;

@@ -4,8 +4,10 @@
  *
  * The rights for a command were checked before it reached the log. So a retry gets a record only if
  * its own command needs the right to read that record's key. Otherwise it gets the answer without
- * records. Nothing here changes the state, so releases may differ in it without a feature level.
+ * records. The same holds for failed conditions. Nothing here changes the state, so releases may
+ * differ in it without a feature level.
  */
+import { isDeepStrictEqual } from "node:util";
 import { type ByteRange, rangeOf, textOf } from "../../1-store/bytes/byte-range.ts";
 import { databaseOf, keyIn, nameOf } from "../../1-store/records/database.ts";
 import type { ByteString, KvRecord } from "../../1-store/records/record.ts";
@@ -14,7 +16,8 @@ import type { Command } from "../../2-commands/command/command-decoder.ts";
 import type { Operation } from "../../2-commands/command/operation.ts";
 import type { OperationResult } from "../../2-commands/results/result.ts";
 import { rightsOf } from "../operations/table.ts";
-import { type WriteResult, withoutRecords } from "./remembered-result.ts";
+import { keysComparedBy } from "../values/compare.ts";
+import { type WriteResult, withoutFailed, withoutRecords } from "./remembered-result.ts";
 
 /** The keys that the first write has read (shown-keys.ts). Sessions do not remember them. */
 export interface FirstKeys {
@@ -25,11 +28,12 @@ export interface FirstKeys {
 type Records = Pick<RecordStore, "at" | "compactedRevision">;
 
 export function readableAnswer(
-  answer: WriteResult,
+  remembered: WriteResult,
   retry: Command,
   records: Records,
   first?: FirstKeys,
 ): WriteResult {
+  const answer = comparesTheSame(retry, remembered) ? remembered : withoutFailed(remembered);
   const results = answer.kind === "transaction" ? answer.results : [answer];
   if (results === "omitted") return answer;
   const operations = operationsOf(retry, answer);
@@ -43,6 +47,16 @@ export function readableAnswer(
     }),
   );
   return isReadable ? answer : withoutRecords(answer);
+}
+
+/** Whether the retry's conditions read the keys of all failed conditions in the answer. */
+function comparesTheSame(retry: Command, answer: WriteResult): boolean {
+  const failed = answer.kind === "transaction" ? (answer.failed ?? []) : [];
+  const compares = retry.kind === "transaction" ? retry.transaction.compares : [];
+  return failed.every(({ at, keys }) => {
+    const compare = compares[at];
+    return compare !== undefined && isDeepStrictEqual(keysComparedBy(compare), keys);
+  });
 }
 
 /** Returns the operations of the retry that correspond to the results in the answer. */

@@ -12,7 +12,7 @@ export type WriteResult = OperationResult | TransactionDone;
 
 export function toNumbers(result: WriteResult): readonly number[] {
   const writer = new NumberWriter();
-  writeResult(writer, withoutRecords(result));
+  writeResult(writer, withoutFailed(withoutRecords(result)));
   return writer.numbers;
 }
 
@@ -31,6 +31,12 @@ export function withoutRecords(result: WriteResult): WriteResult {
   if (HAVE_OTHERS.has(result.kind)) return OMITTED_RECORD;
   if (!("previous" in result)) return result;
   const { previous: _previous, ...rest } = result;
+  return rest;
+}
+
+export function withoutFailed(result: WriteResult): WriteResult {
+  if (!("failed" in result)) return result;
+  const { failed: _failed, ...rest } = result;
   return rest;
 }
 

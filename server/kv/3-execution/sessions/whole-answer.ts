@@ -18,7 +18,7 @@ import {
   readResult,
   writeResult,
 } from "../../2-commands/results/result-codec.ts";
-import { type WriteResult, withoutRecords } from "./remembered-result.ts";
+import { type WriteResult, withoutFailed, withoutRecords } from "./remembered-result.ts";
 
 /** The longest answer that is remembered with the records that it read. */
 export const ANSWER_BYTES_MAX = 16 * 1024;
@@ -26,9 +26,18 @@ export const ANSWER_BYTES_MAX = 16 * 1024;
 const reader = new FieldReader();
 const writer = new FieldWriter(2 * ANSWER_BYTES_MAX);
 
-/** Returns undefined if the encoded result would exceed ANSWER_BYTES_MAX. */
+/**
+ * Returns undefined if the encoded result would exceed ANSWER_BYTES_MAX. If a transaction's results
+ * and failed conditions do not fit together, it keeps the results, or else the conditions.
+ */
 export function encodeWhole(result: WriteResult): Buffer | undefined {
   const kept = withoutPrevious(result);
+  const whole = encodeIfShort(kept);
+  if (whole !== undefined || !("failed" in kept)) return whole;
+  return encodeIfShort(withoutFailed(kept)) ?? encodeIfShort(withoutRecords(kept));
+}
+
+function encodeIfShort(kept: WriteResult): Buffer | undefined {
   // An answer may have 4 MiB, so its size is checked before it is encoded.
   if (valueBytesOf(kept) > ANSWER_BYTES_MAX) return undefined;
   writeResult(writer, kept);
@@ -40,7 +49,7 @@ export function encodeWhole(result: WriteResult): Buffer | undefined {
 export function encodeAnswer(result: KeyedAnswer): Buffer {
   const whole = isWriteResult(result) ? encodeWhole(result) : undefined;
   if (whole !== undefined) return whole;
-  writeResult(writer, isWriteResult(result) ? withoutRecords(result) : result);
+  writeResult(writer, isWriteResult(result) ? withoutFailed(withoutRecords(result)) : result);
   return writer.moveOut();
 }
 

@@ -8,7 +8,7 @@ import type {
   Condition,
   Range,
 } from "../../2-commands/command/operation.ts";
-import type { Refused } from "../../2-commands/results/result.ts";
+import type { FailedCompare, Refused } from "../../2-commands/results/result.ts";
 import type { KeyStores } from "../collections/collections.ts";
 import { compareDecimals, DECIMAL_LENGTH_MAX } from "../numbers/decimal.ts";
 
@@ -73,6 +73,21 @@ export function holds(
     default:
       return unreachable(compare);
   }
+}
+
+/** Describes a condition that does not hold. Called before the transaction changes anything. */
+export function failureOf(
+  { records, collections }: KeyStores,
+  compare: Compare,
+  at: number,
+): FailedCompare {
+  const record = "key" in compare && (records.find(compare.key) ?? collections.find(compare.key));
+  return { at, keys: keysComparedBy(compare), createRevision: record ? record.createRevision : 0 };
+}
+
+export function keysComparedBy(compare: Compare): FailedCompare["keys"] {
+  if ("key" in compare) return { key: textOf(compare.key) };
+  return { start: textOf(compare.start), end: compare.end && textOf(compare.end) };
 }
 
 /** JSON is stored as it was sent, so a number may have white space around it. */

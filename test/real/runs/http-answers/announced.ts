@@ -18,7 +18,13 @@ export type Announced = { readonly reason: string } & (
   | { readonly call: string; readonly added: RegExp }
 );
 
-export const ANNOUNCED: readonly Announced[] = [];
+export const ANNOUNCED: readonly Announced[] = [
+  {
+    reason: "A transaction names its failed conditions.",
+    call: "POST /v1/txn",
+    added: /,"failed":\[[^\]]*\]/u,
+  },
+];
 
 /** Resolves with the request that both builds should treat alike, or undefined if there is none. */
 export async function alike(

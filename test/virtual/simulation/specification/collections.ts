@@ -111,6 +111,10 @@ export class PlainCollections {
     return this.#all.get(key)?.revision;
   }
 
+  createdAt(key: string): number | undefined {
+    return this.#all.get(key)?.createRevision;
+  }
+
   /** The earliest deadline of a collection or a field; infinity if there is none. */
   get nextDeadline(): number {
     return Math.min(...[...this.#all.values()].map(earliestOf));

@@ -16,8 +16,8 @@ import type {
   Step,
   Transaction,
 } from "../../../../server/kv/2-commands/command/operation.ts";
-import type { KvRecord, KvResult, ValuePart } from "../../../../server/kv/index.ts";
-import { LEVEL_9, LEVEL_13 } from "../../../../server/kv/testing/levels.ts";
+import type { FailedCompare, KvRecord, KvResult, ValuePart } from "../../../../server/kv/index.ts";
+import { LEVEL_9, LEVEL_13, LEVEL_14 } from "../../../../server/kv/testing/levels.ts";
 import type { PlainCollections } from "./collections.ts";
 import type { PlainCoordinator } from "./coordinator.ts";
 import { isLarge, named, type Span, type Versions } from "./versions.ts";
@@ -104,6 +104,8 @@ export class PlainExecutor {
     const reason = answers[unanswered];
     if (typeof reason === "string") return { kind: "refused", reason, at: unanswered };
     const succeeded = answers.every((answer) => answer === true);
+    const isNamed = !succeeded && stamp.level >= LEVEL_14 && !this.#isInRun;
+    const naming = isNamed ? { failed: this.#failed(compares, answers) } : {};
     const operations = succeeded ? whenMet : otherwise;
     const refusal = this.#refusalOf(operations);
     if (refusal !== undefined) return refusal;
@@ -113,7 +115,13 @@ export class PlainExecutor {
     // Clients use one operation on a stream at a time, so nothing was done before it.
     const [first] = results;
     if (operations[0]?.kind === "change-stream" && first?.kind === "refused") return first;
-    return { kind: "transaction", succeeded, revision: this.#versions.revision, results };
+    return {
+      kind: "transaction",
+      succeeded,
+      revision: this.#versions.revision,
+      results,
+      ...naming,
+    };
   }
 
   // ---- Compares --------------------------------------------------------------------------------
@@ -150,6 +158,17 @@ export class PlainExecutor {
       default:
         return unreachable(compare);
     }
+  }
+
+  #failed(compares: readonly Compare<string>[], answers: readonly unknown[]): FailedCompare[] {
+    return compares.flatMap((compare, at): FailedCompare[] => {
+      if (answers[at] === true) return [];
+      if (compare.kind === "unchanged-since")
+        return [{ at, keys: { start: compare.start, end: compare.end }, createRevision: 0 }];
+      const { key } = compare;
+      const created = this.#versions.find(key)?.createRevision ?? this.#collections.createdAt(key);
+      return [{ at, keys: { key }, createRevision: created ?? 0 }];
+    });
   }
 
   #exists(key: string): boolean {

@@ -74,6 +74,7 @@ export function isSameResult(a: KvResult, b: KvResult): boolean {
       return (
         b.kind === "transaction" &&
         agree(a, b, ["succeeded", "revision"]) &&
+        isDeepStrictEqual(a.failed, b.failed) &&
         areSameResults(a.results, b.results)
       );
     case "nested":

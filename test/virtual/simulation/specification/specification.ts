@@ -508,7 +508,10 @@ export class Specification {
       case "elements":
       case "transaction": {
         const whole = withoutPrevious(result);
-        return isSameResult(whole, answered) ? whole : inNumbers(result);
+        if (isSameResult(whole, answered)) return whole;
+        return isSameResult(inNumbers(result), answered)
+          ? answered
+          : withoutFailed(inNumbers(result));
       }
       default:
         return result;
@@ -585,6 +588,13 @@ export function inNumbers(result: Answer): Answer {
   if (result.kind === "transaction") return { ...result, results: "omitted" };
   const isAbsent = result.kind === "record" && result.record === undefined;
   return isAbsent ? result : { kind: "record", record: "omitted" };
+}
+
+/** A session without room for the whole answer forgets the failed conditions, too. */
+function withoutFailed(result: Answer): Answer {
+  if (result.kind !== "transaction") return result;
+  const { failed: _failed, ...rest } = result;
+  return rest;
 }
 
 function hasWritten({ answers, lowestUnanswered }: Session): boolean {
