@@ -117,6 +117,8 @@ export const ERRORS = {
   NUMBER_OVERFLOW: { status: 409, retryable: false, outcome: "not_applied" },
   /** The key has a value or a collection of another type than the call needs. */
   WRONG_TYPE: { status: 409, retryable: false, outcome: "not_applied" },
+  /** The key of a rate limit has a running window of another length. */
+  OTHER_WINDOW: { status: 409, retryable: false, outcome: "not_applied" },
   NO_SUCH_LEASE: { status: 409, retryable: false, outcome: "not_applied" },
   /** The revision is no longer kept. */
   COMPACTED: { status: 410, retryable: false, outcome: "not_applied" },
@@ -268,6 +270,8 @@ export const transactionResponseSchema = object({
   /** The transaction succeeded, but its results are too long to send or to remember. */
   omitted: optional(wordLike("results")),
 });
+
+export const rateLimitResponseSchema = object({ allowed: flag, remaining: whole, resetMs: whole });
 
 const pageFields = {
   /** With a delimiter: the groups. */

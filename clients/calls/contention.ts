@@ -55,7 +55,7 @@ export class Contention {
     try {
       const first = await tryOnce();
       if (first !== undefined) return first;
-      return await this.inTurn(key, operation, async () => {
+      return await this.#inTurn(key, operation, async () => {
         for (;;) {
           const next = await tryOnce();
           if (next !== undefined) return next;
@@ -73,13 +73,8 @@ export class Contention {
     }
   }
 
-  /** Returns whether some call has its turn. */
-  isBusy(key: string): boolean {
-    return this.#lines.has(key);
-  }
-
   /** Runs `run` after those of the earlier calls for this key. */
-  async inTurn<Result>(
+  async #inTurn<Result>(
     key: string,
     operation: Operation,
     run: () => Promise<Result>,

@@ -34,7 +34,7 @@ export class Counter {
 }
 
 /** A counter has 64 bits, and a JavaScript number 53. `kv.txn().add()` returns all digits. */
-export function toNumber(stored: unknown, outcome: "applied" | "not_applied"): number {
+function toNumber(stored: unknown, outcome: "applied" | "not_applied"): number {
   // A counter that began as a JSON number keeps that type.
   const value = typeof stored === "string" && stored !== "" ? Number(stored) : stored;
   if (typeof value === "number" && Number.isSafeInteger(value)) return value;

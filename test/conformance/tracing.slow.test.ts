@@ -147,7 +147,7 @@ describe("with a subscriber", { skip }, () => {
     await (await kv.queue("q").receive())[0]?.acknowledge();
     assert.equal(
       traces.map(({ operation }) => operation).join(" "),
-      "getMany rateLimit rateLimit get put lock status lock.release watch backup queue.add queue.claim job.ack",
+      "getMany rateLimit get put lock status lock.release watch backup queue.add queue.claim job.ack",
     );
   });
 

@@ -188,6 +188,10 @@ export const WRITES_OF_LEVEL_12: readonly Write[] = [
   transaction('{"then":[{"op":"add","key":"<at>t/count","by":1}]}', "?showTtl"),
 ];
 
+function rateLimit(fields: string, query = ""): Write {
+  return { line: `POST /v1/rate-limit${query}`, body: `{"key":"<at>rate",${fields}}` };
+}
+
 /** The writes of release 2.0.0. */
 export const WRITES_OF_LEVEL_13: readonly Write[] = [
   { line: "POST /v1/queues/<at>pages?group=a", body: "a" },
@@ -223,4 +227,17 @@ export const WRITES_OF_LEVEL_13: readonly Write[] = [
   transaction(`{"then":[
     {"op":"put","key":"<at>list","value":"a","collections":true},
     {"op":"delete","prefix":"<at>sorted","collections":true}]}`),
+];
+
+/** The writes that need feature level 14. */
+export const WRITES_OF_LEVEL_14: readonly Write[] = [
+  rateLimit('"limit":3,"window":"1h"'),
+  rateLimit('"limit":3,"cost":3,"windowMs":3600000'),
+  { ...rateLimit('"limit":3,"window":"2h"'), status: 409 },
+  { ...rateLimit('"limit":3,"window":"2h"', "?db=1"), headers: { "If-Lock": "<lock>" } },
+  transaction(`{"compare":[
+    {"key":"<at>rate","target":"exists","value":true},
+    {"key":"<at>rate","target":"version","value":0},
+    {"prefix":"<at>rate","target":"changed","value":1}],
+    "else":[{"op":"delete","key":"<at>rate"}]}`),
 ];

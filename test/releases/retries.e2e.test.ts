@@ -16,6 +16,7 @@ import {
   WRITES_OF_LEVEL_8,
   WRITES_OF_LEVEL_12,
   WRITES_OF_LEVEL_13,
+  WRITES_OF_LEVEL_14,
 } from "./every-write.ts";
 import { leavesUpgradeUnfinished } from "./reported.ts";
 import {
@@ -58,6 +59,7 @@ test("the writes cover every route that remembers answers, with all its paramete
     WRITES_AFTER_0_5_0,
     WRITES_OF_LEVEL_12,
     WRITES_OF_LEVEL_13,
+    WRITES_OF_LEVEL_14,
   ];
   for (const { line } of writes.flat()) {
     const [method, target = ""] = line.split(" ");

@@ -11,6 +11,7 @@ import {
   WRITES_OF_LEVEL_8,
   WRITES_OF_LEVEL_12,
   WRITES_OF_LEVEL_13,
+  WRITES_OF_LEVEL_14,
   type Write,
 } from "./every-write.ts";
 
@@ -66,6 +67,16 @@ async function hasLevel13(url: string): Promise<boolean> {
   return (await hasLevel12(url)) && acceptsJob(url, "level-13?group=a");
 }
 
+/** Below that level, a rate limit takes no Idempotency-Key. */
+function hasLevel14(url: string): Promise<boolean> {
+  const body = '{"key":"level-14","limit":0,"window":"1h"}';
+  return accepts(url, {
+    line: "POST /v1/rate-limit",
+    headers: { "Idempotency-Key": "level-14" },
+    body,
+  });
+}
+
 function acceptsJob(url: string, queueAndQuery: string): Promise<boolean> {
   return accepts(url, { line: `POST /v1/queues/${queueAndQuery}`, body: "a delayed job" });
 }
@@ -73,7 +84,7 @@ function acceptsJob(url: string, queueAndQuery: string): Promise<boolean> {
 async function accepts(url: string, write: Write): Promise<boolean> {
   return await until({ what: `${write.line} is decided`, limitMs: PATIENCE_MS }, async () => {
     const { status, body } = await sendOnce(url, write);
-    if (status === 400 || body.includes('"UPGRADING"')) return false;
+    if (status === 400 || status === 404 || body.includes('"UPGRADING"')) return false;
     return status === (write.status ?? 200) ? true : undefined;
   });
 }
@@ -114,6 +125,7 @@ export async function sendEveryWrite(
     ...(mayKeepExpiry && (await knowsKeepExpiry(url)) ? WRITES_AFTER_0_5_0 : []),
     ...((await hasLevel12(url)) ? WRITES_OF_LEVEL_12 : []),
     ...((await hasLevel13(url)) ? WRITES_OF_LEVEL_13 : []),
+    ...((await hasLevel14(url)) ? WRITES_OF_LEVEL_14 : []),
   ];
   const session = sessionResponseSchema.parse(await prepared(url, "POST /v1/sessions", ""));
   const lease = await prepared(url, "POST /v1/leases", '{"ttl":"1h"}');

@@ -289,6 +289,8 @@ const FAILURES: Readonly<Record<Refused["reason"], Status>> = {
   ),
   "has-lanes": KEY_NOT_FOUND,
   "not-comparable": KEY_NOT_FOUND,
+  "other-window": KEY_NOT_FOUND,
+  "not-a-window": KEY_NOT_FOUND,
   "range-cut": TOO_MANY_KEYS,
   "out-of-range": KEY_NOT_FOUND,
   "no-such-group": KEY_NOT_FOUND,

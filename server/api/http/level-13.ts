@@ -1,19 +1,40 @@
 /**
  * Serves at feature level 13 what the client needs of level 14, because an embedded program gets
- * the new client and the new node at once. Delete this file, and `complete` in keys/write.ts, when
- * level 13 is no longer served.
+ * the new client and the new node at once. Delete this file, its calls, and `complete` in
+ * keys/write.ts when level 13 is no longer served.
  *
  * A request still has one command with its session, so it is applied at most once. Its retry may
  * come after the raise, and then gets a result of level 13. So results are completed at any level.
  */
-import { scopesOfTransaction, type Transaction } from "../../kv/index.ts";
+import {
+  allows,
+  type ByteString,
+  bareRateResult,
+  encodeTransaction,
+  type KvResult,
+  type Operation,
+  type OperationResult,
+  type RateLimitOperation,
+  rangeOf,
+  rateResult,
+  scopesOfTransaction,
+  type Transaction,
+  type Window,
+  type WindowRecord,
+  type WindowRefusal,
+  windowOf,
+} from "../../kv/index.ts";
 import { readShowing } from "../due/shown.ts";
+import type { Gateway } from "../gateway.ts";
+import type { guardsOf } from "./keys/conditions.ts";
 import { runRead } from "./keys/read.ts";
-import type { Completion, WriteCall } from "./keys/write.ts";
+import { type Completion, submit, type WriteCall } from "./keys/write.ts";
+import type { PlainResponse } from "./response/answer.ts";
+import { writeFailedResponse } from "./response/error-response.ts";
 
 /**
- * A worker needs the failed conditions of a job's transaction. That has no `else`, so it has changed
- * nothing, and could as well have come at the moment of a later read of its conditions.
+ * A worker needs the failed conditions of a job's transaction. That has no `else`, so it has
+ * changed nothing, and could as well have come at the moment of a later read of its conditions.
  */
 export function namingConditions(
   { gateway }: Pick<WriteCall, "gateway">,
@@ -31,4 +52,133 @@ export function namingConditions(
       return answer(failed === undefined ? result : { ...result, failed });
     });
   };
+}
+
+type RateCall = RateLimitOperation<ByteString>;
+
+/**
+ * A transaction has two branches, and a call has three ends: it opens a window, counts in one,
+ * or is refused. So a first transaction opens an empty window, which may happen again in a retry,
+ * and shows what the keys have. The second one counts, and has the session.
+ */
+export async function rateLimitAtLevel13(
+  { gateway, query }: WriteCall,
+  call: RateCall,
+  guards: ReturnType<typeof guardsOf>,
+  run: (command: Uint8Array) => Promise<PlainResponse>,
+): Promise<PlainResponse> {
+  // Such a call is refused, and must open no window.
+  if (call.cost > call.limit) return run(encodeTransaction(looking(call), guards));
+  const first = encodeTransaction(opening(call), { lock: guards.lock });
+  const outcome = await submit(gateway, first, query.forward);
+  if (outcome.kind !== "applied") return writeFailedResponse(outcome);
+  // A refusal is left to the second transaction, since the session may know an earlier answer.
+  const window = windowShownBy(outcome.result, call);
+  const second =
+    typeof window === "string" ? looking(call) : counting(call, window, gateway.clocks.clusterTime);
+  return run(encodeTransaction(second, guards));
+}
+
+/** Every branch of these transactions ends with the two reads. */
+function reads({ key, labelKey }: RateCall): readonly Operation<ByteString>[] {
+  return [
+    { kind: "get", key },
+    { kind: "get", key: labelKey },
+  ];
+}
+
+function put(key: ByteString, value: number, ttlMs: number) {
+  const expiry = { kind: "ttl", ttlMs } as const;
+  const condition = { kind: "none" } as const;
+  return {
+    kind: "put",
+    key,
+    value: String(value),
+    type: "text",
+    condition,
+    expiry,
+    wantPrevious: false,
+  } as const;
+}
+
+function opening(call: RateCall): Transaction<ByteString> {
+  const { key, labelKey, windowMs } = call;
+  return {
+    compares: [{ kind: "exists", key, operand: false }],
+    whenMet: [put(key, 0, windowMs), put(labelKey, windowMs, windowMs), ...reads(call)],
+    otherwise: reads(call),
+  };
+}
+
+function looking(call: RateCall): Transaction<ByteString> {
+  return { compares: [], whenMet: reads(call), otherwise: [] };
+}
+
+/** Counts in `otherwise`, since the window may have ended, and an absent key fails the `>`. */
+function counting(
+  call: RateCall,
+  window: Window | undefined,
+  now: number,
+): Transaction<ByteString> {
+  const { key, labelKey, limit, cost, windowMs } = call;
+  const unlabelled = window?.isLabelled === false ? window.counter : undefined;
+  const labelling: Operation<ByteString> =
+    unlabelled === undefined
+      ? { ...put(labelKey, windowMs, windowMs), condition: { kind: "absent" } }
+      : put(labelKey, windowMs, Math.max(1, unlabelled.expiresAt - now));
+  return {
+    compares: [{ kind: "number", key, operator: ">", operand: String(limit - cost) }],
+    whenMet: reads(call),
+    otherwise: [
+      { kind: "add", key, by: BigInt(cost) },
+      { kind: "set-expiry", key, expiry: { kind: "ttl", ttlMs: windowMs }, when: "unset" },
+      labelling,
+      ...reads(call),
+    ],
+  };
+}
+
+/** Converts the result of the second transaction into that of the operation. */
+export function completingRate(gateway: Gateway, call: RateCall): Completion {
+  return (result, answer) => answer(asRate(result, call, gateway));
+}
+
+function asRate(result: KvResult, call: RateCall, gateway: Gateway): KvResult {
+  if (result.kind === "refused" && OF_OTHER_KEYS.has(result.reason)) return refused("not-a-window");
+  if (result.kind !== "transaction") return result;
+  const isCounted = !result.succeeded;
+  // A counted call is allowed, also if a window of another length has begun just before it.
+  const window = windowShownBy(result, call, isCounted);
+  if (window === undefined) return bareRateResult(isCounted);
+  if (typeof window === "string") return isCounted ? bareRateResult(true) : refused(window);
+  // The first transaction has met a window that has ended since.
+  if (!isCounted && allows(window, call)) return refused("other-window");
+  return rateResult(isCounted, window, call, gateway.clocks.clusterTime);
+}
+
+const OF_OTHER_KEYS: ReadonlySet<string> = new Set([
+  "wrong-type",
+  "has-collection",
+  "not-comparable",
+  "not-a-number",
+]);
+
+function refused(reason: WindowRefusal): KvResult {
+  return { kind: "refused", reason, at: 0 };
+}
+
+/** Returns undefined if the result has no records. */
+function windowShownBy(
+  result: KvResult,
+  { windowMs }: RateCall,
+  ignoresLabel = false,
+): Window | WindowRefusal | undefined {
+  if (result.kind !== "transaction" || result.results === "omitted") return undefined;
+  const [counter, label] = result.results.slice(-2).map(recordIn);
+  return windowOf(counter, ignoresLabel ? undefined : label, windowMs);
+}
+
+function recordIn(result: OperationResult): WindowRecord | undefined {
+  if (result.kind !== "record" || typeof result.record !== "object") return undefined;
+  return { ...result.record, valueBytes: rangeOf(result.record.value.toString()) };
 }

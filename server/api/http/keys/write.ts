@@ -171,6 +171,10 @@ function valueAnswer(result: KvResult, writer: Writer): PlainResponse {
     }
     case "refused":
       return commandRefusedResponse(result);
+    case "rate": {
+      const { allowed, remaining, resetMs } = result;
+      return jsonAnswer(`{"allowed":${allowed},"remaining":${remaining},"resetMs":${resetMs}}`);
+    }
     case "transaction":
       return transactionAnswer(
         result,

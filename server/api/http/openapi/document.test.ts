@@ -118,6 +118,8 @@ const SCRIPT: readonly (readonly [number, string, string?, string?])[] = [
   [200, "POST /v1/txn", "", '{"then":[{"op":"add","key":"n","by":1},{"op":"delete","key":"c"}]}'],
   [409, "POST /v1/txn", "", '{"then":[{"op":"add","key":"a","by":1}]}'],
   [400, "POST /v1/txn", "", '{"then":[{"op":"none"}]}'],
+  [200, "POST /v1/rate-limit", "", '{"key":"rate","limit":1,"window":"1m"}'],
+  [409, "POST /v1/rate-limit", "", '{"key":"rate","limit":1,"cost":2,"windowMs":5}'],
   [200, "GET /v1/watch?waitMs=1000&from=1"],
   [200, "GET /v1/watch?wait=1s&from=1"],
   [201, "POST /v1/leases", "", '{"ttlMs":5000}'],

@@ -18,7 +18,7 @@ const keyEncoding = z
   .describe("Set for a key that is not valid UTF-8.");
 const whole = z.int().min(0);
 
-const oneKey = { key, keyEncoding };
+export const oneKey = { key, keyEncoding };
 const byPrefix = { prefix: keyPart.min(1), keyEncoding };
 const bySpan = { start: bound, end: bound.optional(), keyEncoding };
 

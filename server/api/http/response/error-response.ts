@@ -335,6 +335,14 @@ const REFUSALS: Readonly<Record<Refused["reason"], readonly [ErrorCode, string]>
     "TOO_MANY_KEYS",
     "The response has no room for all of a range: 2,000 keys, and 4 MiB of values. Give the range a limit.",
   ],
+  "other-window": [
+    "OTHER_WINDOW",
+    "The key counts calls in a window of another length. Give each window a key of its own.",
+  ],
+  "not-a-window": [
+    "WRONG_TYPE",
+    "The key of a rate limit has a collection, a value that is not an integer, or no ttl. Delete it, or use another key.",
+  ],
   "out-of-range": ["NOT_FOUND", "The list has no item with this rank."],
   "no-such-group": ["NOT_FOUND", "The stream has no group with this name."],
 };

@@ -161,6 +161,26 @@ for (const way of ["key", "session"] as const) {
     }
   });
 
+  test(`only a retry of the same rate limit learns its count: ${way}`, async (context) => {
+    const { root, gateway, write } = await start(context, way);
+    const shop = await giveToken(gateway, { name: "root", roles: [{ ...BANK, prefix: "shop/" }] });
+    const next = await giveToken(gateway, { name: "root", roles: [BANK] });
+    const limit = (key: string) =>
+      padded({
+        line: "POST /v1/rate-limit",
+        body: JSON.stringify({ key, limit: 9, window: "1m" }),
+      });
+    await write(shop, 9, limit("shop/rate"));
+    for (const [at, forged] of [limit("shop/rate"), transaction([OWN])].entries()) {
+      const honest = limit("bank/rate");
+      const first = await write(root, at + 1, honest);
+      assert.equal(JSON.parse(first.body).remaining, 8 - at);
+      const answer = await write(shop, at + 1, colliding(forged, honest));
+      assert.deepEqual(JSON.parse(answer.body), { allowed: true, remaining: 0, resetMs: 1 });
+      assert.equal((await write(next, at + 1, honest)).body, first.body);
+    }
+  });
+
   test(`an honest retry gets the first response, also after a rotation: ${way}`, async (context) => {
     const { gateway, put, write } = await start(context, way);
     const count = { op: "add", key: "bank/count", by: 1 };

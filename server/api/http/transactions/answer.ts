@@ -146,6 +146,7 @@ function resultToJson(result: Exclude<OperationResult, { kind: "record" | "range
     case "condition-failed":
     case "refused":
     case "number":
+    case "rate":
     case "changed":
     case "described":
       // The operations have no conditions of their own, a transaction that cannot be executed is

@@ -88,6 +88,8 @@ const FAILURES: Readonly<Record<Refused["reason"], string>> = {
     "ERR the key is a queue with job groups, limits or a pause, which this command would bypass; " +
     "claim its jobs with the client or over HTTP",
   "not-comparable": "ERR value is not a valid float",
+  "other-window": WRONG_TYPE,
+  "not-a-window": WRONG_TYPE,
   "range-cut": "ERR the reply is too large",
   "no-such-group": "NOGROUP No such consumer group",
   "out-of-range": "ERR index out of range",

@@ -23,9 +23,9 @@ import { encodeEviction, encodeExpiry } from "./wide-command.ts";
 
 const DIGESTS = [
   [0, { bytes: "bc9c14f61941d7e2", decoded: "f17614d7e80e9047", damaged: "e2af611104031cac" }],
-  [3, { bytes: "54971337a852de12", decoded: "0b219f15b283adb7", damaged: "fcecf0e063bddb00" }],
+  [3, { bytes: "54971337a852de12", decoded: "0b219f15b283adb7", damaged: "5269438308301e0f" }],
   [4, { bytes: "1312d3f5866c07bd", decoded: "6bdddcd8cc8404ba", damaged: "d2ace53893aa3021" }],
-  [5, { bytes: "91de8b5e20ee218f", decoded: "5a9ccf42568367a0", damaged: "8f87b1447e6f367f" }],
+  [5, { bytes: "91de8b5e20ee218f", decoded: "5a9ccf42568367a0", damaged: "ce13a0bb471efb72" }],
 ] as const;
 
 function decoded(command: Buffer): string {
@@ -121,6 +121,18 @@ test("the options of a put and a comparison of numbers keep their format of leve
       "040d0000000003010001900205000000000000000201006b0100000076",
       "040d000000000302000100070501006b02000000313000000000",
     ],
+  );
+});
+
+test("a call of a rate limit keeps its format of feature level 14", () => {
+  const keys = { key: keyIn(1, "k"), labelKey: keyIn(1, "l") };
+  const command = encodeOperation(
+    { kind: "rate-limit", ...keys, limit: 3, cost: 2, windowMs: 5 },
+    {},
+  );
+  assert.equal(
+    command.toString("hex"),
+    "040e00000000030140250001086b01086c030000000000000002000000000000000500000000000000",
   );
 });
 

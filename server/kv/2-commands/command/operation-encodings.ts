@@ -139,4 +139,9 @@ export const ENCODINGS: { readonly [Kind in Operation["kind"]]: Encoding<Operati
     level: 13,
     format: { key: KEY, how: choice(...BIT_COMBINATIONS), sources: list(U32, KEY) },
   },
+  "rate-limit": {
+    code: 37,
+    level: 14,
+    format: { key: KEY, labelKey: KEY, limit: UINT, cost: UINT, windowMs: UINT },
+  },
 };

@@ -173,6 +173,20 @@ export interface CopyOperation<Text> {
   readonly isReplacing: boolean;
 }
 
+/**
+ * Counts a call in a fixed window, unless the count would exceed the limit. From feature level 14
+ * on; 3-execution/values/rate-window.ts describes the two keys.
+ */
+export interface RateLimitOperation<Text> {
+  readonly kind: "rate-limit";
+  readonly key: Text;
+  readonly labelKey: Text;
+  readonly limit: number;
+  readonly cost: number;
+  /** At least 1. */
+  readonly windowMs: number;
+}
+
 export type ValueOperation<Text> =
   | PutOperation<Text>
   | DeleteOperation<Text>
@@ -185,6 +199,7 @@ export type ValueOperation<Text> =
   | SetRangeOperation<Text>
   | SetBitOperation<Text>
   | CombineBitsOperation<Text>
+  | RateLimitOperation<Text>
   | SetExpiryOperation<Text>
   | CopyOperation<Text>;
 

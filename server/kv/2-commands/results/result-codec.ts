@@ -122,6 +122,8 @@ const REASON = choice(
   "not-comparable",
   "range-cut",
   "has-lanes",
+  "other-window",
+  "not-a-window",
 );
 const LIMIT = choice("elements", "bytes", "examined", "reply", "memory");
 
@@ -151,6 +153,7 @@ const OF_OPERATIONS = {
   elements: [22, ELEMENTS],
   changed: [23, { length: UINT, created: UINT, changed: UINT }],
   described: [24, { record: optional(DESCRIPTION) }],
+  rate: [26, { allowed: FLAG, remaining: UINT, resetMs: UINT, counterRevision: UINT }],
 } as const;
 
 const OPERATION_RESULT: PortableFormat<OperationResult> = union("kind", OF_OPERATIONS);

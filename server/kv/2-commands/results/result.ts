@@ -43,6 +43,7 @@ export type OperationResult =
     }
   | ElementsResult
   | ChangedResult
+  | RateResult
   /** A key without its value or its elements. */
   | { readonly kind: "described"; readonly record: KvRecord | undefined }
   | Refused;
@@ -67,6 +68,18 @@ export interface ChangedResult {
   readonly created: number;
   /** The number of existing elements that are different now. */
   readonly changed: number;
+}
+
+/** The verdict of a rate limit. It has only numbers, so a session remembers all of it. */
+export interface RateResult {
+  readonly kind: "rate";
+  readonly allowed: boolean;
+  /** How many further calls of cost 1 the window allows. */
+  readonly remaining: number;
+  /** The time from the call to the end of its window, at least 1. */
+  readonly resetMs: number;
+  /** That of the counter after the call; 0 if there is none. It tells whose numbers these are. */
+  readonly counterRevision: number;
 }
 
 export type KvResult =
@@ -157,6 +170,8 @@ export type Element = ElementOf<ByteString>;
  * - `has-lanes`: the command would bypass the lanes, the limits or the pause of a queue.
  * - `not-comparable`: a condition compares a number with a key that has none.
  * - `range-cut`: the transaction writes, and its answer has no room for a range without a limit.
+ * - `other-window`: the key of a rate limit has a running window of another length.
+ * - `not-a-window`: the key of a rate limit has something other than a counter with an expiry.
  * - `out-of-range`: the list has no item with this rank.
  * - `no-such-group`: the stream has no group with this name.
  * - `claim-lost`: the job of a receipt is gone, was released, or belongs to another claim.
@@ -187,6 +202,8 @@ export interface Refused {
     | "has-lanes"
     | "not-comparable"
     | "range-cut"
+    | "other-window"
+    | "not-a-window"
     | "wrong-type";
   /** The position of the operation or condition, from 0. */
   readonly at: number;

@@ -81,8 +81,7 @@ export interface Bound {
   readonly mayMeetLimit: boolean;
 }
 
-export interface TransactionCheck {
-  readonly records: KeyStores["records"];
+export interface TransactionCheck extends KeyStores {
   readonly features: Features;
   readonly leases: Leases;
   readonly left: Left;

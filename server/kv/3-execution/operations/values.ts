@@ -16,6 +16,7 @@ import type { KeyStores } from "../collections/collections.ts";
 import { bytesOfCollection, type Head, headIn, recordsOf } from "../formats/head.ts";
 import { addDecimals } from "../numbers/decimal.ts";
 import type { Grown } from "../system/usage.ts";
+import { allows, windowIn } from "../values/rate-window.ts";
 import {
   appendRefusal,
   bytesUpTo,
@@ -28,7 +29,14 @@ import {
   setRangeRefusal,
   sumOf,
 } from "../values/value-sizes.ts";
-import { boundOfWrite, growingValue, oneRecord, oneValue, unbounded } from "./bound.ts";
+import {
+  boundOfElements,
+  boundOfWrite,
+  growingValue,
+  oneRecord,
+  oneValue,
+  unbounded,
+} from "./bound.ts";
 import { grownByPut, grownByRemoval } from "./grown.ts";
 import {
   type Access,
@@ -272,6 +280,36 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
       return [longest === 0 ? grownByRemoval(keys, key) : grownByPut(keys, key, longest)];
     },
     execute: ({ values, revision }, operation) => values.combineBits(operation, revision),
+  },
+  "rate-limit": {
+    rights: ({ key, labelKey }) => [
+      ...writesAndReadsKey({ key }),
+      ...writesAndReadsKey({ key: labelKey }),
+    ],
+    writtenKeys: ({ key, labelKey }) => [key, labelKey],
+    named: one,
+    touched: ({ key, labelKey }) => touchesBoth({ key, to: labelKey }),
+    // The execution finds the reasons, so that a call looks its keys up only once.
+    refusal: none,
+    bound: () => boundOfElements(1),
+    createdBytes: zero,
+    cost: {
+      ...NO_COST,
+      ofValues(check, operation) {
+        const window = windowIn(check, operation);
+        return typeof window === "string" ? window : wouldWrite(2 * INTEGER_BYTES_MAX, check.left);
+      },
+    },
+    growth(keys, operation) {
+      const { key, labelKey, cost, windowMs } = operation;
+      const window = windowIn(keys, operation);
+      if (typeof window === "string" || !allows(window, operation)) return [];
+      const counted = grownByPut(keys, key, String(window.count + cost).length);
+      return window.isLabelled
+        ? [counted]
+        : [counted, grownByPut(keys, labelKey, String(windowMs).length)];
+    },
+    execute: ({ values, revision }, operation) => values.rateLimit(operation, revision),
   },
 };
 

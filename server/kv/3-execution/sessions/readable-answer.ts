@@ -11,12 +11,13 @@ import { isDeepStrictEqual } from "node:util";
 import { type ByteRange, rangeOf, textOf } from "../../1-store/bytes/byte-range.ts";
 import { databaseOf, keyIn, nameOf } from "../../1-store/records/database.ts";
 import type { ByteString, KvRecord } from "../../1-store/records/record.ts";
-import type { RecordStore } from "../../1-store/records/record-store.ts";
+import type { RecordStore, StoredRecord } from "../../1-store/records/record-store.ts";
 import type { Command } from "../../2-commands/command/command-decoder.ts";
 import type { Operation } from "../../2-commands/command/operation.ts";
-import type { OperationResult } from "../../2-commands/results/result.ts";
+import type { OperationResult, RateResult } from "../../2-commands/results/result.ts";
 import { rightsOf } from "../operations/table.ts";
 import { keysComparedBy } from "../values/compare.ts";
+import { bareRateResult } from "../values/rate-window.ts";
 import { type WriteResult, withoutFailed, withoutRecords } from "./remembered-result.ts";
 
 /** The keys that the first write has read (shown-keys.ts). Sessions do not remember them. */
@@ -33,6 +34,7 @@ export function readableAnswer(
   records: Records,
   first?: FirstKeys,
 ): WriteResult {
+  if (remembered.kind === "rate") return readableRate(remembered, retry, records, first);
   const answer = comparesTheSame(retry, remembered) ? remembered : withoutFailed(remembered);
   const results = answer.kind === "transaction" ? answer.results : [answer];
   if (results === "omitted") return answer;
@@ -47,6 +49,24 @@ export function readableAnswer(
     }),
   );
   return isReadable ? answer : withoutRecords(answer);
+}
+
+/** The numbers of a rate limit tell the value and the expiry of its counter. */
+function readableRate(
+  answer: RateResult,
+  retry: Command,
+  records: Records,
+  first: FirstKeys | undefined,
+): RateResult {
+  const { allowed, counterRevision: revision } = answer;
+  const operation = retry.kind === "operation" ? retry.operation : undefined;
+  if (operation?.kind !== "rate-limit") return bareRateResult(allowed);
+  const { key } = operation;
+  const isReadable =
+    first === undefined
+      ? revision === 0 || versionAt(records, key, revision) !== undefined
+      : textOf(key) === keyIn(first.database, first.keys[0] ?? "");
+  return isReadable ? answer : bareRateResult(allowed);
 }
 
 /** Whether the retry's conditions read the keys of all failed conditions in the answer. */
@@ -100,6 +120,11 @@ function keyReadBy(
 
 /** Whether the key has this record, or had it within the history that is kept. */
 function hasHad(records: Records, key: ByteString, { revision, value }: KvRecord): boolean {
-  const found = records.at(Math.max(revision, records.compactedRevision)).find(rangeOf(key));
-  return found?.revision === revision && String(found.copy().value) === String(value);
+  const found = versionAt(records, rangeOf(key), revision);
+  return found !== undefined && String(found.copy().value) === String(value);
+}
+
+function versionAt(records: Records, key: ByteRange, revision: number): StoredRecord | undefined {
+  const found = records.at(Math.max(revision, records.compactedRevision)).find(key);
+  return found?.revision === revision ? found : undefined;
 }

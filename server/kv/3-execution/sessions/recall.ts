@@ -71,6 +71,7 @@ export function recall(
     case "record":
     case "range":
     case "number":
+    case "rate":
     case "elements":
     case "changed":
     case "described":

@@ -26,9 +26,9 @@ export function refusalOf(
   left: Left,
 ): Refused | undefined {
   const [first] = operations;
-  const { records, features } = keys;
+  const { records, collections, features } = keys;
   const deleted = features.hasRebuilds && first?.kind === "delete" ? first.key : undefined;
-  const check = { records, features, leases, left };
+  const check = { records, collections, features, leases, left };
   for (const [at, operation] of operations.entries()) {
     const row = rowOf(operation);
     const head = "key" in operation ? keys.collections.headOf(operation.key) : undefined;

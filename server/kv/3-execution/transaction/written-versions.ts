@@ -7,6 +7,8 @@ export function versionsIn(result: StepResult | BlockDone): number {
   switch (result.kind) {
     case "deleted":
       return result.deleted;
+    case "rate":
+      return 2;
     case "transaction":
     case "block": {
       if (result.results === "omitted") return 1;

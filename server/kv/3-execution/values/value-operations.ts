@@ -50,6 +50,7 @@ import {
   isOver,
   type PutOperation,
   type RangeOperation,
+  type RateLimitOperation,
   type SetBitOperation,
   type SetExpiryOperation,
   type SetRangeOperation,
@@ -68,6 +69,7 @@ import { BLANK_RECORD, keeps, keptItem, keptRecord } from "../limits/result-room
 import { addDecimals } from "../numbers/decimal.ts";
 import { combinedBits } from "./combined-bits.ts";
 import { isMet } from "./compare.ts";
+import { allows, rateResult, windowIn } from "./rate-window.ts";
 import {
   appendRefusal,
   bytesUpTo,
@@ -86,7 +88,7 @@ interface Found {
 
 export class ValueOperations {
   /** Its features follow the feature level. */
-  readonly #store: EditedStore;
+  readonly #store: KeyStores & EditedStore;
   readonly #records: RecordStore;
   readonly #collections: Collections;
   readonly #leases: Leases;
@@ -240,6 +242,22 @@ export class ValueOperations {
     if (typeof sum === "string") return { kind: "refused", reason: sum, at: 0 };
     const type = this.#records.find(key)?.type ?? "text";
     return this.#grow(key, rangeOf(String(sum)), type, revision);
+  }
+
+  /** A call that the limit does not allow changes nothing. */
+  rateLimit(operation: RateLimitOperation<ByteRange>, revision: number): OperationResult {
+    const { key, labelKey, cost, windowMs } = operation;
+    const { time: now, wallMs: time, author: principal } = this.#moment;
+    const window = windowIn(this.#store, operation);
+    if (typeof window === "string") return { kind: "refused", reason: window, at: 0 };
+    if (!allows(window, operation)) return rateResult(false, window, operation, now);
+    const count = window.count + cost;
+    const { type = "text", expiresAt = now + windowMs } = window.counter ?? {};
+    const counter = { type, revision, time, principal, lease: 0, expiresAt };
+    this.#records.put(key, rangeOf(String(count)), counter);
+    if (!window.isLabelled)
+      this.#records.put(labelKey, rangeOf(String(windowMs)), { ...counter, type: "text" });
+    return rateResult(true, { count, counter }, operation, now);
   }
 
   append(operation: AppendOperation<ByteRange>, revision: number): OperationResult {

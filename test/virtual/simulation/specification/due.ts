@@ -95,6 +95,8 @@ function ofOperation(operation: Operation<string>): Scopes {
   const { key } = operation;
   if ("sources" in operation)
     return [key, ...operation.sources].flatMap((one) => ofKeys({ key: one }));
+  if ("labelKey" in operation)
+    return [key, operation.labelKey].flatMap((one) => ofKeys({ key: one }));
   const names = fieldsOf(operation);
   const own: DueScope<string> =
     names === "all" ? { kind: "whole", key } : { kind: "fields", key, names };

@@ -20,6 +20,7 @@ import type { FailedCompare, KvRecord, KvResult, ValuePart } from "../../../../s
 import { LEVEL_9, LEVEL_13, LEVEL_14 } from "../../../../server/kv/testing/levels.ts";
 import type { PlainCollections } from "./collections.ts";
 import type { PlainCoordinator } from "./coordinator.ts";
+import { limitRate } from "./rates.ts";
 import { isLarge, named, type Span, type Versions } from "./versions.ts";
 
 type Done = Extract<KvResult, { readonly kind: "transaction" }>;
@@ -254,21 +255,14 @@ export class PlainExecutor {
       case "add":
       case "append":
       case "add-decimal":
-      case "set-range": {
-        const current = versions.find(operation.key);
-        const grown = grow(operation, current);
-        const reason = this.#reasonAgainst(operation) ?? (grown === undefined ? NO_NUMBER : grown);
-        if (typeof reason === "string") return { kind: "refused", reason, at: 0 };
-        const { lease, expiresAt } = current ?? ENDLESS;
-        const content = { ...reason, lease, expiresAt, time: stamp.wallMs };
-        const record = versions.put(operation.key, content, revision);
-        const isLength = "onlyLength" in operation && operation.onlyLength === true;
-        return resultOfGet(record, isLength ? "length" : undefined);
-      }
+      case "set-range":
+        return this.#grow(operation, revision, stamp);
       case "set-bit":
         return this.#setBit(operation, revision, stamp);
       case "combine-bits":
         return this.#combineBits(operation, revision, stamp);
+      case "rate-limit":
+        return limitRate(versions, operation, revision, stamp);
       case "set-expiry":
         return this.#setExpiry(operation, revision, stamp);
       case "copy":
@@ -302,6 +296,18 @@ export class PlainExecutor {
       default:
         return unreachable(operation);
     }
+  }
+
+  #grow(operation: Growth, revision: number, stamp: Stamp): OperationResult {
+    const current = this.#versions.find(operation.key);
+    const grown = grow(operation, current);
+    const reason = this.#reasonAgainst(operation) ?? (grown === undefined ? NO_NUMBER : grown);
+    if (typeof reason === "string") return { kind: "refused", reason, at: 0 };
+    const { lease, expiresAt } = current ?? ENDLESS;
+    const content = { ...reason, lease, expiresAt, time: stamp.wallMs };
+    const record = this.#versions.put(operation.key, content, revision);
+    const isLength = "onlyLength" in operation && operation.onlyLength === true;
+    return resultOfGet(record, isLength ? "length" : undefined);
   }
 
   #first(span: Span, limit: number) {

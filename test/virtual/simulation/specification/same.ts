@@ -60,6 +60,8 @@ export function isSameResult(a: KvResult, b: KvResult): boolean {
       );
     case "number":
       return b.kind === "number" && a.value === b.value;
+    case "rate":
+      return isDeepStrictEqual(a, b);
     case "changed":
       return b.kind === "changed" && agree(a, b, ["length", "created", "changed"]);
     case "elements":

@@ -503,6 +503,14 @@ export class Specification {
         if (!isFirst) return { ...rest, previous: "omitted" };
         return result.kind === "put" ? { ...rest, previous: undefined } : rest;
       }
+      case "rate": {
+        // With tokens, the history must show that the numbers are those of the retry's key.
+        const { counterRevision: revision } = result;
+        const at = Math.max(revision, this.compactedRevision);
+        const found = this.recordAt(keyOfCondition(asked) ?? "", at);
+        const isShown = !this.needsTokens || revision === 0 || found?.revision === revision;
+        return isShown ? result : { ...result, remaining: 0, resetMs: 1, counterRevision: 0 };
+      }
       case "record":
       case "range":
       case "elements":

@@ -6,6 +6,7 @@
  * - "list N": lists. Each value is added at the end, either by an append or by a client that has
  *   read the list.
  * - "free N": arbitrary operations, with deadlines and leases.
+ * - "rate 0": a rate limit.
  *
  * It also requests leases and locks, and uses them after they have expired, like a client that was
  * stopped for a while.
@@ -25,7 +26,7 @@ import type {
 import type { RequestKey } from "../../../../server/kv/2-commands/command/request-key.ts";
 import type { SystemWrite } from "../../../../server/kv/2-commands/command/system-write.ts";
 import type { KvResult } from "../../../../server/kv/index.ts";
-import { LEVEL_13 } from "../../../../server/kv/testing/levels.ts";
+import { LEVEL_13, LEVEL_14 } from "../../../../server/kv/testing/levels.ts";
 import type { AppendHistory, AppendOperation } from "../../../judges/appends/append-history.ts";
 import { promised } from "../checks/violation.ts";
 import { chance, pick } from "../environment/chance.ts";
@@ -35,6 +36,7 @@ import { drawEdit, drawKeyIn, type KeyOf } from "./wishes.ts";
 export const BANK = "bank ";
 export const LIST = "list ";
 export const FREE = "free ";
+const RATE = "rate 0";
 /** Sorts after all keys with the prefixes above, which continue with a digit. */
 const LAST = "~";
 
@@ -113,6 +115,8 @@ export class StoreWishes {
     if (this.#deleted !== undefined && chance(this.#random, 0.5))
       return this.#lookBack(this.#deleted);
     const dice = this.#random.next();
+    if (dice < 0.08 && level >= LEVEL_14)
+      return { kind: "operation", operation: this.#rateLimit() };
     if (dice < 0.2) return { kind: "transaction", transaction: this.#transferBySums() };
     if (dice < 0.35) return { kind: "transaction", transaction: this.#transferByValues() };
     if (dice < 0.42) return { kind: "operation", operation: this.#append() };
@@ -227,7 +231,8 @@ export class StoreWishes {
     const fresh = { name: `${this.#client}/${this.#values}`, source: this.#client, keepMs };
     if (dice > 0.9) return { kind: "settle", requestKey: fresh };
     const isReused = requestKey !== undefined && dice < 0.6;
-    const operation = this.#anything(this.#freeKey());
+    const isRate = this.#level >= LEVEL_14 && this.#values % 4 === 0;
+    const operation = isRate ? this.#rateLimit() : this.#anything(this.#freeKey());
     this.#lastKeyed = { kind: "operation", operation, requestKey: isReused ? requestKey : fresh };
     return this.#lastKeyed;
   }
@@ -320,6 +325,21 @@ export class StoreWishes {
       default:
         return unreachable(kind);
     }
+  }
+
+  /** Most calls share one window. The others meet what any request has left in two free keys. */
+  #rateLimit(): Operation<string> {
+    const random = this.#random;
+    const isFree = chance(random, 0.3);
+    const first = random.below(FREE_KEYS - 1);
+    return {
+      kind: "rate-limit",
+      key: isFree ? this.#keyOf(FREE, first) : RATE,
+      labelKey: isFree ? this.#keyOf(FREE, first + 1) : `${RATE} window`,
+      limit: pick(random, [2, 5]),
+      cost: pick(random, [0, 1, 1, 1, 3]),
+      windowMs: chance(random, 0.9) ? TTL_MS_MAX : 1 + random.below(TTL_MS_MAX),
+    };
   }
 
   /** Writes many keys that expire at the same time. */

@@ -90,6 +90,8 @@ export function operationOf(operation: Operation): Operation<string> {
       return { ...operation, key: textOf(operation.key) };
     case "combine-bits":
       return { ...operation, key: textOf(operation.key), sources: operation.sources.map(textOf) };
+    case "rate-limit":
+      return { ...operation, key: textOf(operation.key), labelKey: textOf(operation.labelKey) };
     case "add-decimal":
       return { ...operation, key: textOf(operation.key), by: textOf(operation.by) };
     case "copy":

@@ -32,6 +32,7 @@ const EXAMPLES: { readonly [Kind in Operation["kind"]]: Omit<OperationOf<Kind, s
     rename: { key, to, isReplacing: true },
     "set-bit": { key, offset: 0, bit: 1 },
     "combine-bits": { key, how: "or", sources: ["a", "b", "c"] },
+    "rate-limit": { key, labelKey: to, limit: 1, cost: 1, windowMs: 1 },
     elements: { ...hash, ...names },
     rank: { ...hash, name: "a", reverse: false },
     describe: { key },
