@@ -14,7 +14,7 @@ import {
 } from "../support/cluster-process.ts";
 import { audit, errorsOf, report } from "../support/upgrade/audit.ts";
 import { Workload } from "./chaos/workload.ts";
-import { tryNewerCalls } from "./newer-calls.ts";
+import { LastingWindow, tryNewerCalls } from "./newer-calls.ts";
 
 const CLIENTS = 4;
 
@@ -64,6 +64,7 @@ class Upgrade {
   readonly wrongCalls: string[] = [];
   retries = 0;
   readonly #cluster: Cluster;
+  readonly #window = new LastingWindow();
   /** The writes of each step. */
   readonly #rounds: (readonly Exchange[])[] = [];
 
@@ -79,6 +80,7 @@ class Upgrade {
       console.log(`node ${id} runs ${build}`);
       for (const writes of new Set([this.#rounds[0] ?? round, round]))
         await this.#retry(id, writes);
+      if (build === serverScript()) await this.#limitRate(id);
     }
   }
 
@@ -96,6 +98,11 @@ class Upgrade {
     for (const [at, writes] of this.#rounds.entries()) {
       await this.#retry((at % nodes.length) + 1, writes);
     }
+    for (const { id } of nodes) await this.#limitRate(id);
+  }
+
+  async #limitRate(id: number): Promise<void> {
+    this.wrongCalls.push(...(await this.#window.callAt(this.#cluster.urlOf(id))));
   }
 
   async #replace(id: number, build: string): Promise<void> {
