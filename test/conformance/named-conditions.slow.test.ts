@@ -90,6 +90,15 @@ for (const way of [0, 1]) {
   });
 }
 
+test("At level 13, no condition is read again after else has changed its key", async (context) => {
+  const { kv, txn } = await filled(context, LEVEL_13);
+  await kv.queue("jobs").add(1);
+  const [job] = await kv.queue("jobs").receive();
+  const then = [{ op: "ack", key: "jobs", receipt: job?.receipt }];
+  const answer = await txn(JSON.stringify({ ...JSON.parse(DELETING), then }));
+  assert.deepEqual([answer.succeeded, answer.failed], [false, undefined]);
+});
+
 for (const level of SERVED_LEVELS) {
   test(`A transaction that only reads names its failed conditions at level ${level}`, async (context) => {
     const { txn } = await filled(context, level);
@@ -135,6 +144,25 @@ for (const level of SERVED_LEVELS) {
   test(`A condition that fails twice makes a dead letter at level ${level}`, async (context) => {
     const store = await filled(context, level);
     const end = await work(store, (txn) => txn.ifAbsent("b").ifRevision("a", 0).put("done", ""));
+    assert.deepEqual(end, { runs: 2, commits: 2, dead: 1, isWritten: false });
+  });
+
+  test(`A key that was created just before the first commit is not new in the second at level ${level}`, async (context) => {
+    const store = await filled(context, level);
+    const end = await work(store, async (txn, run) => {
+      if (run === 1) await store.kv.put("b", "1");
+      txn.ifRevision("b", 0).put("done", "");
+    });
+    assert.deepEqual(end, { runs: 2, commits: 2, dead: 1, isWritten: false });
+  });
+
+  test(`A revision never recurs, although its key is created anew at level ${level}`, async (context) => {
+    const store = await filled(context, level);
+    const end = await work(store, async (txn) => {
+      await store.kv.delete("a");
+      await store.kv.put("a", "1");
+      txn.ifRevision("a", 2).put("done", "");
+    });
     assert.deepEqual(end, { runs: 2, commits: 2, dead: 1, isWritten: false });
   });
 

@@ -1,7 +1,8 @@
 /** What `rateLimit` counts, and in which window. */
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { LEVEL_13, LEVEL_14 } from "../../server/kv/testing/levels.ts";
+import type { WriteOutcome } from "../../server/replica/outcome.ts";
 import { SERVED_LEVELS, storeAt } from "./served-level.ts";
 
 const MINUTE = { limit: 12, window: "1m" } as const;
@@ -218,23 +219,74 @@ test("A window keeps its count across the raise, and retries get their first ans
   await assert.rejects(store.kv.rateLimit("r", HOUR), OTHER_WINDOW);
 });
 
-test("At level 13, a window that ends in the middle of a call is followed by a new one", async (context) => {
+/** Returns a store of level 13 with a window. `change` gets the outcomes of all later commands. */
+async function interrupted(
+  context: TestContext,
+  change: (store: Store, outcome: WriteOutcome, number: number) => Promise<WriteOutcome>,
+): Promise<Store> {
   const store = await storeAt(context, LEVEL_13);
-  const { gateway, kv } = store;
-  await kv.rateLimit("r", { ...MINUTE, cost: 12 });
-  const submit = gateway.submit.bind(gateway);
-  context.mock.method(gateway, "submit", ((write, done) =>
-    submit(write, (outcome) => {
-      context.mock.restoreAll();
-      pass(store, 60_000);
-      done(outcome);
-    })) satisfies typeof submit);
+  await store.kv.rateLimit("r", { ...MINUTE, cost: 2 });
+  const submit = store.gateway.submit.bind(store.gateway);
+  let number = 0;
+  store.gateway.submit = (write, done) => {
+    number += 1;
+    const own = number;
+    submit(write, (outcome) => void change(store, outcome, own).then(done));
+  };
+  return store;
+}
+
+async function endingWindow(store: Store, outcome: WriteOutcome, number: number) {
+  if (number === 1) pass(store, 60_000);
+  return outcome;
+}
+
+test("At level 13, a window that ends in the middle of a call is followed by a new one", async (context) => {
+  const { kv } = await interrupted(context, endingWindow);
   assert.deepEqual(await kv.rateLimit("r", MINUTE), {
     allowed: true,
     remaining: 11,
     resetMs: 60_000,
   });
   await assert.rejects(kv.rateLimit("r", HOUR), OTHER_WINDOW);
+});
+
+test("At level 13, a call that has met another window is refused as such, also if that ends", async (context) => {
+  const { kv } = await interrupted(context, endingWindow);
+  await assert.rejects(kv.rateLimit("r", HOUR), OTHER_WINDOW);
+});
+
+test("At level 13, a call that has counted is allowed, also if another window has just begun", async (context) => {
+  const { kv } = await interrupted(context, async (store, outcome, number) => {
+    await endingWindow(store, outcome, number);
+    if (number === 1) await store.kv.rateLimit("r", HOUR);
+    return outcome;
+  });
+  assert.deepEqual(await kv.rateLimit("r", MINUTE), {
+    allowed: true,
+    remaining: 10,
+    resetMs: 3_600_000,
+  });
+});
+
+test("At level 13, a call whose look at the window was lost does not count unseen", async (context) => {
+  const lost = { kind: "unknown", reason: "timeout" } as const;
+  const { kv, http } = await interrupted(context, async (_, outcome, number) =>
+    number === 1 ? lost : outcome,
+  );
+  const { error } = await http("POST", "/v1/rate-limit", CALL);
+  assert.deepEqual([error.code, await kv.counter("r").get()], ["OUTCOME_UNKNOWN", 2]);
+});
+
+test("At level 13, an answer that has lost its records still tells whether the call counted", async (context) => {
+  const { kv } = await interrupted(context, async (_, outcome) => {
+    if (outcome.kind !== "applied" || outcome.result.kind !== "transaction") return outcome;
+    return { ...outcome, result: { ...outcome.result, results: "omitted" } };
+  });
+  for (const allowed of [true, false]) {
+    const result = await kv.rateLimit("r", { ...MINUTE, limit: 3 });
+    assert.deepEqual(result, { allowed, remaining: 0, resetMs: 1 });
+  }
 });
 
 test("An Idempotency-Key counts a call once, and needs level 14", async (context) => {

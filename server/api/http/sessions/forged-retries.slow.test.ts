@@ -171,6 +171,12 @@ for (const way of ["key", "session"] as const) {
         body: JSON.stringify({ key, limit: 9, window: "1m" }),
       });
     await write(shop, 9, limit("shop/rate"));
+    const costly = padded({
+      line: "POST /v1/rate-limit",
+      body: '{"key":"bank/none","limit":9,"cost":10,"window":"1m"}',
+    });
+    const refused = await write(root, 8, costly);
+    assert.equal((await write(next, 8, costly)).body, refused.body, "no counter needs no history");
     for (const [at, forged] of [limit("shop/rate"), transaction([OWN])].entries()) {
       const honest = limit("bank/rate");
       const first = await write(root, at + 1, honest);
