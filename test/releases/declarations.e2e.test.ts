@@ -17,6 +17,8 @@ import { RELEASES_FOLDER } from "./stored-node.ts";
  * for each one that can break a program. A new release empties the list.
  */
 const ACCEPTED: readonly string[] = [
+  'raft-kv ClientErrorCode: new member "OTHER_WINDOW"',
+  'raft-kv ErrorCode: new member "OTHER_WINDOW"',
   "raft-kv KvClientSettings: the type is no longer exported",
   "raft-kv CollectionSettings: the type is no longer exported",
   "raft-kv AnyEdition: the type is no longer exported",
