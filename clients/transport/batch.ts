@@ -1,6 +1,6 @@
 /**
- * Attempts that share one request to `POST /v1/batch`. Each gets the result that it would get alone,
- * and ends at its own signal and time limit. The request ends with the last of them.
+ * Attempts that share one request to `POST /v1/batch`. Each gets the result that it would get
+ * alone, and ends at its own signal and time limit. The request ends with the last of them.
  */
 import type { ClientClock } from "../clock.ts";
 import { BATCH_PATH } from "../contract.ts";

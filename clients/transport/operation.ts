@@ -62,13 +62,6 @@ export class Operation {
     this.#deadline = this.#clock.now() + this.#timeoutMs;
   }
 
-  /** For the next request of the same call, which gets the rest of the time and no doubt. */
-  next(): Operation {
-    const next = new Operation(this.#clock, this.#timeoutMs, this.signal);
-    next.#deadline = this.#deadline;
-    return next;
-  }
-
   /** Extends the time limit for a large request or answer, once for all attempts. */
   allowFor(bytes: number): void {
     if (!(bytes > this.#bytes)) return;

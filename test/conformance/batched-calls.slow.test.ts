@@ -137,9 +137,9 @@ for (const [name, value] of Object.entries(VALUES)) {
 }
 
 test('With json: "text", calls in a batch keep digits and line breaks', async () => {
-  const { kv, clock } = new ObservedClient({ json: "text" });
+  const { kv } = new ObservedClient({ json: "text" });
   const texts = ['{"id":1234567890123456789}', '{\n  "id": 1.10\n}'];
-  await clock.settle(Promise.all(texts.map((text, at) => kv.put(`${at}`, text, { type: "json" }))));
+  await Promise.all(texts.map((text, at) => kv.put(`${at}`, text, { type: "json" })));
   const entries = await Promise.all(texts.map((_, at) => kv.get(`${at}`)));
   assert.deepEqual(
     entries.map((entry) => entry?.value),

@@ -19,6 +19,9 @@ import { RELEASES_FOLDER } from "./stored-node.ts";
 const ACCEPTED: readonly string[] = [
   'raft-kv ClientErrorCode: new member "OTHER_WINDOW"',
   'raft-kv ErrorCode: new member "OTHER_WINDOW"',
+  'raft-kv ClientErrorCode: new member "SEND_ALONE"',
+  'raft-kv ErrorCode: new member "SEND_ALONE"',
+  "raft-kv/raft RaftNode: lost field keepTimeRunning",
   "raft-kv KvClientSettings: the type is no longer exported",
   "raft-kv CollectionSettings: the type is no longer exported",
   "raft-kv AnyEdition: the type is no longer exported",

@@ -43,8 +43,8 @@ const WITHOUT_RETRIES = [
   ["transferLeadership", "finishUpgrade"],
   // This POST only waits.
   ["waitForMany"],
-  // The request within the tunnel has a route of its own.
-  ["tunnel"],
+  // The requests within these have routes of their own.
+  ["tunnel", "batch"],
 ].flat();
 
 /** These do not reach a command, and a call with the `id` of a job refuses both retry headers. */

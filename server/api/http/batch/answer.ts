@@ -69,7 +69,8 @@ export class BatchAnswer implements AnswerRoom {
   add(at: number, request: BatchedRequest, { status, headers, body }: PlainResponse): void {
     request.record?.answered(status);
     const seconds = headers["Retry-After"];
-    const head = `{"call":${at},"status":${status}${seconds === undefined ? "" : `,"retryAfter":${seconds}`}`;
+    const retryAfter = seconds === undefined ? "" : `,"retryAfter":${seconds}`;
+    const head = `{"call":${at},"status":${status}${retryAfter}`;
     if (body instanceof ReadableStream) {
       this.#largeLines.push({ head, reader: body.getReader(), request });
       if (this.#isOver) this.#cancelLargeLines();

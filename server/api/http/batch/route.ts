@@ -25,7 +25,7 @@ const line = z
   .describe("The response to one call.");
 
 const NO_SUCH_CALL =
-  "A batch can have the calls for one key, transactions, leases, locks, and the adds and receipts of jobs.";
+  "A batch takes the calls for one key, transactions, rate limits, leases and locks, and the adds and receipts of jobs.";
 
 type RoutesOf = (target: string) => readonly AddedRoute[];
 
