@@ -137,16 +137,38 @@ try_service() {
   expect "the example service works in $1" '{"user":"ann"}' "$(ask_served "$2" /me -b "$cookie")"
 }
 
-# try_serverless PORT: the current folder has the package, workerd and the example service.
-try_serverless() {
-  local round
-  start_workerd dropping-worker.mjs "$1"
+# ask_at_once PORT PATTERN: sends the requests of curl's pattern, and counts the equal answers. A
+# retry would hide a request that hangs.
+ask_at_once() {
+  ask_served "$1" "$2" --retry 0 --parallel --parallel-immediate --no-progress-meter |
+    sort | uniq -c | sed 's/^ *//'
+}
+
+# try_dropping PORT: a request that ends must not drop the calls of another.
+try_dropping() {
+  local round scene
+  # workerd warns of each dropped call. The answers name what has failed.
+  start_workerd dropping-worker.mjs "$1" >dropping.log 2>&1
   # The first round drops the opening of the session.
   for round in 1 2; do
-    ask_served "$1" /drop >/dev/null
-    expect "workerd's client outlives dropped calls, round $round" written "$(ask_served "$1" /write)"
+    ask_served "$1" /in-turn/leave >/dev/null
+    expect "workerd's client outlives dropped calls, round $round" "1 ok" \
+      "$(ask_at_once "$1" /in-turn/write)"
+  done
+  for scene in opening sent all-requests all-calls; do
+    expect "workerd's requests outlive one that ends: $scene" "4 ok" \
+      "$(ask_at_once "$1" "/$scene/{drop,keep,keep,keep}")"
+  done
+  for round in 1 2 3; do
+    expect "workerd's requests outlive many that end, round $round" "40 ok" \
+      "$(ask_at_once "$1" "/mixed-$round/{leave,write}/[1-20]")"
   done
   kill "$SERVED"
+}
+
+# try_serverless PORT: the current folder has the package, workerd and the example service.
+try_serverless() {
+  try_dropping "$1"
   start_workerd cloudflare.js $(($1 + 1))
   try_service workerd $(($1 + 1))
   kill "$SERVED"
