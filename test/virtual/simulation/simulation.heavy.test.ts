@@ -16,6 +16,7 @@ import { holds } from "./holds.ts";
 import { drawShape } from "./shape.ts";
 import { type SimulationRun, simulate } from "./simulation.ts";
 import { Tally } from "./tally.ts";
+import { BATCH_USES } from "./workload/batch-traffic.ts";
 
 const SEEDS = Number(process.env["SIMULATION_SEEDS"] ?? 80);
 /** After so many seeds, the test ends as soon as everything wanted has happened. */
@@ -90,7 +91,7 @@ test(`every promise holds over at least ${SEEDS_MIN} seeds`, async (t) => {
   const startedUs = process.cpuUsage();
   let virtualMs = 0;
   let judged = 0;
-  const wanted = [...FAULT_KINDS, ...FAULT_EFFECTS, ...STORE_USES];
+  const wanted = [...FAULT_KINDS, ...FAULT_EFFECTS, ...STORE_USES, ...BATCH_USES];
   const silent = (): readonly string[] => wanted.filter((kind) => tally.of(kind) === 0);
   for (const [at, seed] of orderedSeeds().entries()) {
     if (at >= SEEDS_MIN && silent().length === 0) break;

@@ -6,6 +6,7 @@
  * Every event here that lets the library continue wakes the scheduler.
  */
 
+import { BATCH_PATH } from "../../../../clients/contract.ts";
 import type { ClientClock, Fetch, FetchInit } from "../../../../clients/index.ts";
 import { unlessAborted } from "../../../../clients/transport/aborts.ts";
 import type { FetchResponse } from "../../../../clients/transport/http-try.ts";
@@ -16,14 +17,20 @@ import { between, chance } from "../environment/chance.ts";
 import type { SimulatedStream } from "../environment/simulated-stream.ts";
 import type { HttpFront } from "../node/http-front.ts";
 import type { SimulatedNode } from "../node/node.ts";
+import { BatchBody, BatchCounter, type Link } from "./batch-traffic.ts";
 
 const SCHEME = "http://";
 const LATENCY_MS_MAX = 2;
+/** On a link with losses. Few requests are batches, so their answers are cut more often. */
+const CUT_CHANCE = 0.15;
 /**
  * Node.js rounds delays down to whole milliseconds, and its timers may fire up to a millisecond
  * early.
  */
 const EARLY_MS = 0.5;
+
+/** The body of a response whose end comes later than its beginning. */
+type OpenBody = SimulatedStream | BatchBody;
 
 /** Settles the promise that the library awaits. */
 interface Pending {
@@ -38,12 +45,22 @@ export class ClientLinks {
   readonly #cluster: Cluster;
   readonly #front: HttpFront;
   readonly #random: SeededRandom;
+  readonly #batches: BatchCounter;
+  readonly #link: Link;
 
   constructor(cluster: Cluster, front: HttpFront, random: SeededRandom) {
     this.#cluster = cluster;
     this.#front = front;
     this.#random = random;
-    const { scheduler } = cluster;
+    const { scheduler, tally } = cluster;
+    this.#batches = new BatchCounter(tally);
+    this.#link = {
+      random,
+      tally,
+      later: (run) => this.#later(run),
+      isCut: () => this.#isLost("answer cut", this.lossChance > 0 ? CUT_CHANCE : 0),
+      broken: BROKEN,
+    };
     this.clock = {
       now: () => scheduler.nowMs,
       after: (delayMs, run) => {
@@ -74,7 +91,8 @@ export class ClientLinks {
     const { trace } = this.#cluster;
     const { method, headers, body, signal } = init;
     if (trace.keepsLines) trace.line(`${method} ${target} to ${node.id}`);
-    let stream: SimulatedStream | undefined;
+    if (target === BATCH_PATH) this.#batches.count(body);
+    let stream: OpenBody | undefined;
     const gone = (wasSent: boolean): void => {
       this.#cluster.scheduler.wake();
       pending.reject(wasSent ? BROKEN : REFUSED);
@@ -89,15 +107,16 @@ export class ClientLinks {
       const leave = this.#front.serve(process, request, (response, opened) => {
         trace.mix(6, node.id, response.status, 0);
         if (trace.keepsLines) trace.line(`${response.status} from ${node.id}: ${method} ${target}`);
-        if (opened === undefined) answered();
+        const batch = BatchBody.of(response, this.#link);
+        stream = opened ?? batch;
+        if (stream === undefined) answered();
         else {
-          stream = opened;
-          opened.onEnd = answered;
-          // The client has given up the request.
-          if (signal.aborted) opened.finish();
+          stream.onEnd = answered;
+          // The client has given up the request, or the process has ended.
+          if (signal.aborted || node.process !== process) stream.finish();
         }
         const sent = opened ? streamed(response, opened) : abortable(response, signal);
-        this.#answer(sent, opened, pending);
+        this.#answer(batch?.response ?? sent, stream, pending);
       });
       const hangUp = (): void => {
         leave();
@@ -107,7 +126,7 @@ export class ClientLinks {
     });
   }
 
-  #answer(response: FetchResponse, stream: SimulatedStream | undefined, pending: Pending): void {
+  #answer(response: FetchResponse, stream: OpenBody | undefined, pending: Pending): void {
     const isLost = this.#isLost("answer lost");
     this.#later(() => {
       if (!isLost) {
@@ -128,8 +147,8 @@ export class ClientLinks {
     return node;
   }
 
-  #isLost(what: string): boolean {
-    const isLost = chance(this.#random, this.lossChance);
+  #isLost(what: string, lossChance = this.lossChance): boolean {
+    const isLost = chance(this.#random, lossChance);
     if (isLost) this.#cluster.tally.count(`client: ${what}`);
     return isLost;
   }

@@ -44,6 +44,10 @@ const TIMEOUT_MS = 4_000;
 const THINK_FACTOR = 3;
 const ABORT_CHANCE = 0.03;
 const ABORT_MS_MEAN = 200;
+/** Calls that begin in one tick share a request. */
+const TOGETHER_CHANCE = 0.25;
+const TOGETHER_MAX = 6;
+const MISTAKE_CHANCE = 0.3;
 const PAGES_MAX = 3;
 const WORK_MS_MEAN = 100;
 /** Longer than a lock exists without its holder. */
@@ -132,9 +136,25 @@ export class LibraryClient implements Client {
     const { scheduler, shape } = this.#cluster;
     scheduler.after(exponential(this.#random, THINK_FACTOR * shape.thinkMs), () => {
       if (this.#isStopped) return;
-      if (this.#underWay < shape.pipeline) this.#begin();
+      if (this.#underWay < shape.pipeline) {
+        if (chance(this.#random, TOGETHER_CHANCE)) this.#beginTogether();
+        else this.#begin();
+      }
       this.#next();
     });
+  }
+
+  /** Any mix would rarely have two writes without a session, or two locks that do not wait. */
+  #beginTogether(): void {
+    const dice = this.#random.next();
+    const hasMistake = chance(this.#random, MISTAKE_CHANCE);
+    for (let calls = 2 + this.#random.below(TOGETHER_MAX - 1); calls > 0; calls -= 1) {
+      if (dice < 0.1) this.#writeSomething(this.#kvWithoutSession);
+      else if (dice < 0.2) this.#hold(0);
+      else if (dice < 0.35) this.#append();
+      else this.#begin();
+      if (hasMistake && calls === 2) this.#makeMistake();
+    }
   }
 
   #begin(): void {
@@ -146,7 +166,7 @@ export class LibraryClient implements Client {
     else if (dice < 0.56) this.#reconnect();
     else if (dice < 0.62) this.#transfer();
     else if (dice < 0.66) this.#append();
-    else if (dice < 0.72) this.#hold();
+    else if (dice < 0.72) this.#hold(this.#random.below(TIMEOUT_MS));
     else this.#writeSomething(this.#kv);
   }
 
@@ -231,17 +251,31 @@ export class LibraryClient implements Client {
     });
   }
 
+  /** A node refuses this at once, so the answer to its batch begins before the others end. */
+  #makeMistake(): void {
+    this.#run(async () => {
+      await this.#answered("mistake", undefined, async () => {
+        try {
+          await this.#kv.txn().put("twice", "1").put("twice", "2").commit();
+        } catch (error) {
+          if (error instanceof KvClientError && error.code === "BAD_REQUEST") return undefined;
+          throw error;
+        }
+        throw new Violation("a transaction that writes a key twice succeeds", "not-linearizable");
+      });
+    });
+  }
+
   // ---- Locks -----------------------------------------------------------------------------------
 
   /**
    * Works while it holds a lock that other clients want. Writes after the loss of the lock are
    * refused.
    */
-  #hold(): void {
+  #hold(waitMs: number): void {
     const { scheduler, believers } = this.#cluster;
     const isLong = chance(this.#patience, LONG_WORK_CHANCE);
     const workMs = isLong ? LONG_WORK_MS : exponential(this.#random, WORK_MS_MEAN);
-    const waitMs = this.#random.below(TIMEOUT_MS);
     const options = { ...this.#callOptions(), ttlMs: pick(this.#random, [1_000, 3_000]), waitMs };
     const work = (): Promise<void> =>
       new Promise((resolve) => {
