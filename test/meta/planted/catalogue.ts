@@ -4,6 +4,7 @@
  */
 
 import { ANSWER_BUGS } from "./answer-bugs.ts";
+import { BATCH_BUGS } from "./batch-bugs.ts";
 import { CLIENT_BUGS } from "./client-bugs.ts";
 import { CLOCK_BUGS } from "./clock-bugs.ts";
 import { COLLECTION_BUGS } from "./collection-bugs.ts";
@@ -48,6 +49,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...COLLECTION_BUGS,
   ...DOOR_BUGS,
   ...CLIENT_BUGS,
+  ...BATCH_BUGS,
   ...LOCK_BUGS,
   ...ANSWER_BUGS,
   ...HISTORY_BUGS,
