@@ -4,12 +4,12 @@
  */
 import assert from "node:assert/strict";
 import autocannon from "autocannon";
-import type { KvClient } from "../../../clients/index.ts";
+import { KvClient } from "../../../clients/index.ts";
 import { medianOf } from "../../../loadtest/comparison/figures.ts";
 import { count, path, program, text } from "../../../loadtest/options.ts";
 import { type Cluster, createCluster } from "../../../loadtest/processes/cluster.ts";
 import { cpuMicrosOf } from "../../../loadtest/processes/cpu-time.ts";
-import { clientOf, PATIENCE_MS, serverScript, until } from "../support/cluster-process.ts";
+import { PATIENCE_MS, serverScript, until } from "../support/cluster-process.ts";
 
 const CONNECTIONS = 50;
 const TRANSACTION = {
@@ -32,7 +32,8 @@ function byAutocannon(method: "GET" | "PUT" | "POST", target: string, body = "")
 
 function byClient(call: (kv: KvClient) => Promise<unknown>): Load {
   return async (cluster, amount) => {
-    const kv = clientOf(cluster);
+    // The run compares the cost of one request, also with releases that have no batches.
+    const kv = new KvClient({ endpoints: cluster.endpoints, batch: false });
     let left = amount;
     const work = async (): Promise<void> => {
       while (left-- > 0) await call(kv);

@@ -44,7 +44,14 @@ export const RUN = program({
     const last = resolve(previous);
     const cluster = await createCluster({ script: serverScript(), nodes: 3 });
     const { endpoints } = cluster;
-    const workload = new Workload({ endpoints, redis: [], clients: CLIENTS, seed, isSteady: true });
+    const workload = new Workload({
+      endpoints,
+      redis: [],
+      clients: CLIENTS,
+      seed,
+      isSteady: true,
+      batch: false,
+    });
     const operator = new Operator(cluster, workload);
     try {
       for (const { id } of cluster.nodes) cluster.install(id, old);

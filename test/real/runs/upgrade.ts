@@ -31,7 +31,14 @@ export const RUN = program({
     const release = resolve(from);
     const cluster = await createCluster({ script: serverScript(), nodes: 3 });
     const { endpoints } = cluster;
-    const workload = new Workload({ endpoints, redis: [], clients: CLIENTS, seed, isSteady: true });
+    const workload = new Workload({
+      endpoints,
+      redis: [],
+      clients: CLIENTS,
+      seed,
+      isSteady: true,
+      batch: false,
+    });
     try {
       for (const { id } of cluster.nodes) cluster.install(id, release);
       cluster.startAll();

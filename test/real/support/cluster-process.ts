@@ -12,7 +12,7 @@ import {
   createCluster,
 } from "../../../loadtest/processes/cluster.ts";
 import { type Patience, until } from "../../../loadtest/processes/until.ts";
-import { serverScript } from "./compiled.mjs";
+import { isThisBuild, serverScript } from "./compiled.mjs";
 import { freezeAndResume, killAndRestart } from "./outages.ts";
 
 export type { Cluster, ClusterNode } from "../../../loadtest/processes/cluster.ts";
@@ -56,12 +56,19 @@ export async function withCluster<Result>(
   }
 }
 
+/** Another build may be a release that has no route for batches. */
+export function takesBatches(cluster: Cluster): boolean {
+  return cluster.nodes.every(({ id }) => isThisBuild(cluster.buildOf(id)));
+}
+
 /** `onRequest` is called with the URL of each request. */
 export function clientOf(cluster: Cluster, onRequest?: (url: string) => void): KvClient {
   const endpoints = cluster.nodes.map(({ id }) => cluster.urlOf(id));
-  if (onRequest === undefined) return new KvClient({ endpoints });
+  const batch = takesBatches(cluster);
+  if (onRequest === undefined) return new KvClient({ endpoints, batch });
   return new KvClient({
     endpoints,
+    batch,
     fetch: (url, init) => {
       onRequest(url);
       return fetch(url, init);

@@ -1,1 +1,2 @@
 export function serverScript(): string;
+export function isThisBuild(script: string): boolean;

@@ -25,6 +25,10 @@ export function serverScript() {
   return SERVER;
 }
 
+export function isThisBuild(script) {
+  return script === SERVER;
+}
+
 function wasBuiltLast() {
   const sources = COMPILED.map((folder) => newestMs(join(ROOT, folder)));
   return existsSync(SERVER) && newestMs(join(ROOT, "dist", "clients")) > Math.max(...sources);

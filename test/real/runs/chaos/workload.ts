@@ -49,6 +49,9 @@ const TEMPERS: readonly Temper[] = [
   { timeoutMs: 3_000, session: false },
 ];
 const TRY_TIMEOUT_MS = 700;
+/** In one of this many rounds, several workers of a client begin at once, and share a request. */
+const TOGETHER_EVERY = 4;
+const COMPANIONS = ["b", "c"];
 /** One of this many values is large. */
 const BIG_EVERY = 40;
 const BIG_BYTES = 6_000;
@@ -69,6 +72,8 @@ export interface WorkloadOptions {
   readonly isSteady?: boolean;
   /** The clients' token, if one is needed. The function is called for each request. */
   readonly token?: KvClientOptions["token"];
+  /** False if a node may run a release that has no route for batches. */
+  readonly batch?: boolean;
 }
 
 /** A key that was written once. */
@@ -134,8 +139,12 @@ export class Workload {
       endpoints: knowsAll ? endpoints : [own],
     });
     this.#clients.push(worker.kv);
+    const companions = COMPANIONS.map(
+      (name) => new Worker(`c${index + 1}${name}`, worker.kv, this),
+    );
     while (!this.#isStopping) {
-      await this.#act(worker, random);
+      const workers = random.below(TOGETHER_EVERY) === 0 ? [worker, ...companions] : [worker];
+      await Promise.all(workers.map((each) => this.#act(each, random)));
       await sleep(random.next() * calmMsMax);
     }
   }
@@ -169,6 +178,7 @@ export class Workload {
     const kv = new KvClient({
       ...temper,
       token: this.#options.token,
+      batch: this.#options.batch,
       retry: { tryTimeoutMs: TRY_TIMEOUT_MS },
       random: () => random.next(),
     });
@@ -227,7 +237,7 @@ export class Workload {
   }
 }
 
-/** One client, which makes one operation at a time and records it. */
+/** One user of a client, which makes one operation at a time and records it. */
 class Worker {
   readonly kv: KvClient;
   readonly #name: string;

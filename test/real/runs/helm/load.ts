@@ -31,7 +31,9 @@ interface Connection {
 }
 
 function clientOf({ host, ca, token }: Access): KvClient {
-  return new KvClient({ endpoints: [`https://${host}:8001`], token, fetch: tlsFetch({ ca }) });
+  const endpoints = [`https://${host}:8001`];
+  // The pods may run a release that has no route for batches.
+  return new KvClient({ endpoints, token, fetch: tlsFetch({ ca }), batch: false });
 }
 
 const PROTOCOLS: Readonly<Record<string, (access: Access) => Connection>> = {

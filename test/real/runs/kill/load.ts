@@ -49,9 +49,11 @@ export class Load {
       if (index > 0 && index % WRITERS_PER_CLIENT === 0) client = this.#client(index);
       this.#loops.push(this.#write(client, ledger));
     });
+    // The calls of one client share requests.
+    const reader = this.#client(1000);
     for (let index = 0; index < this.#options.readers; index += 1) {
       const random = new SeededRandom(this.#options.seed + 7919 * (index + 1));
-      this.#loops.push(this.#read(this.#client(1000 + index), random));
+      this.#loops.push(this.#read(reader, random));
     }
   }
 
