@@ -27,8 +27,8 @@ stage_bulk() {
 }
 
 stage_crowd() {
-  long crowd
-  with_last_release crowd
+  long crowd --any-speed
+  with_last_release crowd --any-speed
 }
 
 stage_onlookers() { long onlookers --seconds 5 --any-speed; }

@@ -101,7 +101,7 @@ const ABOUT: Readonly<Record<keyof typeof RUNS, string>> = {
   helm: "the chart on a real API server: install, scale, lose a disk, upgrade, restore",
   patroni: "PostgreSQL fails over while the leader of its store dies, too",
   bulk: "a million keys in and out; what others' writes notice of it",
-  crowd: "10,000 watchers on one node: every change arrives, in little memory",
+  crowd: "10,000 watchers on one node, and 100,000 calls at once: all served, in little memory",
   onlookers: "open dashboards: what they take of a node",
   sizes: "the memory and disk of a node for keys, elements and writes",
   memory: "every request at its largest size: no node of 512 MiB may end or pass its memory",

@@ -1,16 +1,24 @@
 /**
  * Opens as many watches at one follower as docs/limits.md allows. Each must get every change once
  * and in order, and may take only so much memory. The delay is only printed, since the clients
- * share the machine with the nodes.
+ * share the machine with the nodes. The crowd of calls is in crowd/bursts.ts.
  */
 import assert from "node:assert/strict";
 import { type ClientRequest, get } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
 import { KvClient } from "../../../clients/index.ts";
-import { count, program } from "../../../loadtest/options.ts";
+import { count, one, oneOf, program } from "../../../loadtest/options.ts";
 import { residentBytesOf } from "../../../loadtest/processes/cpu-time.ts";
-import { type Cluster, STEADY_LEADER, until, withCluster } from "../support/cluster-process.ts";
+import {
+  type Cluster,
+  STEADY_LEADER,
+  takesBatches,
+  until,
+  withCluster,
+} from "../support/cluster-process.ts";
+import { checkBursts, NODE_MIB, P99_MS_MAX } from "./crowd/bursts.ts";
 import { quantile } from "./losses/report.ts";
+import { ANY_SPEED } from "./this-machine.ts";
 
 const KIB_EACH_MAX = 20;
 const OPENED_AT_ONCE = 200;
@@ -118,7 +126,7 @@ async function check(cluster: Cluster, wanted: number, shapeOf: ShapeOf): Promis
   const residentKib = (): number =>
     (residentBytesOf(cluster.process(follower).pid) ?? assert.fail("needs Linux")) / 1024;
   // The watches take all connections of the follower.
-  const kv = new KvClient({ endpoints: cluster.urlOf(nodeId) });
+  const kv = new KvClient({ endpoints: cluster.urlOf(nodeId), batch: takesBatches(cluster) });
   const crowd = new Crowd();
   try {
     const beforeKib = residentKib();
@@ -140,12 +148,17 @@ async function check(cluster: Cluster, wanted: number, shapeOf: ShapeOf): Promis
 export const RUN = program({
   details:
     "Ends with code 1 when a watch is refused or ends, misses or repeats a change, or takes more " +
-    `than ${KIB_EACH_MAX} KiB, and after an election. The memory needs thousands of watchers.`,
+    `than ${KIB_EACH_MAX} KiB, and after an election. The memory needs thousands of watchers.\n\n` +
+    `It also does when a call of a burst fails, a node then takes more than ${NODE_MIB} MiB, or ` +
+    `another client has a p99 of ${P99_MS_MAX} ms or more.`,
   options: {
+    only: one("PART", "watchers or calls (both)", oneOf(["watchers", "calls"])),
     watchers: count("streams on one node", 10_000),
     writes: count("writes that every watcher of the prefix gets", 100),
+    calls: count("puts, or gets, that one client begins at once", 100_000),
+    anySpeed: ANY_SPEED,
   },
-  run: async ({ watchers, writes }) => {
+  run: async ({ only, watchers, writes, calls, anySpeed }) => {
     const shapes: readonly ShapeOf[] = [
       (keys) => ({
         title: "each of its own key",
@@ -161,11 +174,12 @@ export const RUN = program({
       }),
     ];
     // A used node would hold the second crowd in the memory that the first one has freed.
-    for (const shape of shapes) {
+    for (const shape of only === "calls" ? [] : shapes) {
       await withCluster({ nodes: 3, flags: STEADY_LEADER }, (cluster) =>
         check(cluster, watchers, shape),
       );
     }
+    if (only !== "watchers") await checkBursts(calls, anySpeed);
     return 0;
   },
 });
