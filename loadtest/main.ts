@@ -1,6 +1,6 @@
 /**
- * The entry point of the load tests. A run starts `driver`, `client-calls`, `grouped-work` and
- * `skeleton-…` as helpers.
+ * The entry point of the load tests. A run starts `driver`, `grouped-work` and `skeleton-…` as
+ * helpers.
  */
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
@@ -53,11 +53,6 @@ async function main(args: readonly string[]): Promise<number | undefined> {
     case "driver":
       (await import("./loads/driver.ts")).runDriver();
       return undefined;
-    case "client-calls": {
-      const { measureCalls } = await import("./loads/client-calls.ts");
-      console.log(JSON.stringify(await measureCalls(JSON.parse(rest[0] ?? ""), Number(rest[1]))));
-      return 0;
-    }
     case "grouped-work": {
       const { timeWork } = await import("./loads/queue-work.ts");
       const [endpoints = "", jobs, options = ""] = rest;

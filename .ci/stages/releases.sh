@@ -60,6 +60,8 @@ stage_loadtest() {
   npm run loadtest -- --quick
   npm run bench -- sizes --kib 100 --clients 2 --rounds 1 --seconds 0.5
   npm run bench -- full --keys 500 --rounds 1 --warm 0.5 --seconds 1
+  need_redis
+  npm run bench -- client --callers 50 --rounds 1 --seconds 0.2
 }
 
 # The last release and this build take turns, so a busy machine slows both. The figures are only
