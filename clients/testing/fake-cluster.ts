@@ -190,7 +190,7 @@ export class FakeCluster {
     }
     const response = write();
     session.answers.set(sequence, { request: fingerprint, response });
-    assert.ok(session.answers.size <= 512, "the window of a session is bounded");
+    assert.ok(session.answers.size <= 1_024, "the window of a session is bounded");
     return response;
   }
 

@@ -164,6 +164,7 @@ export class Batch {
       headers: { "content-type": "application/json" },
       body: `{"calls":[${members.map(({ json }) => json).join()}]}`,
       expects,
+      isRepeatable: !isPatient(this.#like.limits),
     };
     const whole = await sendOnce(send, clock, this.#signed(request), this.#limitsOf(members));
     if (this.#unsettled === 0) return;

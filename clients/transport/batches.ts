@@ -29,6 +29,8 @@ export class Batches {
   readonly #slots: CallSlots;
   /** The batch that the next attempt may join. */
   #open: Batch | undefined = undefined;
+  /** Ends its wait for the other events of the turn. */
+  #sendOpen: (() => void) | undefined = undefined;
 
   constructor(parts: BatchesParts, slots: CallSlots) {
     this.#parts = parts;
@@ -54,6 +56,9 @@ export class Batches {
   #join(attempt: Attempt): Promise<TryResult> {
     const joined = this.#open?.join(attempt);
     if (joined !== undefined) return joined;
+    // The node can work on a full batch while the program creates the calls of the next one.
+    this.#sendOpen?.();
+    this.#sendOpen = undefined;
     const batch = new Batch(this.#parts, attempt);
     this.#open = batch;
     void this.#run(batch);
@@ -63,8 +68,12 @@ export class Batches {
   async #run(batch: Batch): Promise<void> {
     const { mayDrop, nextTurn } = this.#parts;
     // A busy program gets further calls from the other events of this turn.
-    if (nextTurn !== undefined && !this.#slots.isIdle) await nextTurn();
-    else {
+    if (nextTurn !== undefined && !this.#slots.isIdle) {
+      await new Promise<void>((resolve) => {
+        this.#sendOpen = resolve;
+        void nextTurn().then(resolve);
+      });
+    } else {
       for (let quiet = 0, size = 1; quiet < QUIET_MICROTASKS; quiet += 1) {
         await undefined;
         if (batch.size > size) quiet = 0;

@@ -31,7 +31,7 @@ export type LaneName =
  * The short calls that a lane has under way. Those with a session fit into its window together
  * with the long writes, so a burst leaves sequence numbers for acknowledgements and renewals.
  */
-const SHORT_CALLS_MAX = { read: 1_024, write: 320, ack: 96, renewal: 48 } as const;
+const SHORT_CALLS_MAX = { read: 1_024, write: 768, ack: 96, renewal: 48 } as const;
 
 const ACKS_MAX = 24;
 

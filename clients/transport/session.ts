@@ -15,7 +15,7 @@
 import type { Operation } from "./operation.ts";
 
 /** The maximum number of answers that the servers remember for one session. */
-const SEQUENCES_UNANSWERED_MAX = 512;
+const SEQUENCES_UNANSWERED_MAX = 1_024;
 
 export class Session {
   readonly id: string;

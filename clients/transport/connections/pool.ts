@@ -63,7 +63,8 @@ class Pool implements Owner {
     const request = this.#encode(url, init);
     if (request instanceof Error) return Promise.reject(request);
     const next = this.#idle.at(-1);
-    const isRepeatable = init.method === "GET" || SESSION_HEADER in init.headers;
+    const isRepeatable =
+      init.isRepeatable ?? (init.method === "GET" || SESSION_HEADER in init.headers);
     if (next === undefined || (isRepeatable && this.runtime.now() - next.idleSinceMs < FRESH_MS))
       return this.#sendNow(request);
     return this.#sendAfterPoll(request);
