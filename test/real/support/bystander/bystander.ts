@@ -35,7 +35,8 @@ export class Bystander {
     const loop = async (): Promise<void> => {
       const calls: Promise<void>[] = [];
       for (let dueMs = performance.now(); !this.#isStopped; dueMs += everyMs) {
-        if (performance.now() < dueMs) await sleep(dueMs - performance.now());
+        const leftMs = dueMs - performance.now();
+        if (leftMs > 0) await sleep(leftMs);
         calls.push(this.#observe(call, calls.length, dueMs));
       }
       await Promise.all(calls);
