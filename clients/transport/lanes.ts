@@ -5,6 +5,7 @@
 import { type Candidate, isShort } from "./batch-call.ts";
 import { Batches, type BatchesParts } from "./batches.ts";
 import { CallSlots, LISTS_MAX, PLACES_MAX } from "./call-slots.ts";
+import { CongestionWindow } from "./congestion-window.ts";
 import type { Heartbeats } from "./heartbeats.ts";
 
 export interface Lane {
@@ -33,6 +34,8 @@ export type LaneName =
  */
 const SHORT_CALLS_MAX = { read: 1_024, write: 768, ack: 96, renewal: 48 } as const;
 
+const SHORT_WRITES_MIN = 128;
+
 const ACKS_MAX = 24;
 
 export class Lanes {
@@ -58,21 +61,27 @@ export class Lanes {
       "renew-place": alone(PLACES_MAX),
     };
     // A call that waits for its session keeps its slot, so batches must not need the same slots.
-    const short = (given: BatchesParts, callsMax: number, requestsMax: number): Lane => ({
-      slots: new CallSlots(heartbeats, callsMax),
+    const short = (
+      given: BatchesParts,
+      limit: number | CongestionWindow,
+      requestsMax: number,
+    ): Lane => ({
+      slots: new CallSlots(heartbeats, limit),
       batches: new Batches(given, new CallSlots(heartbeats, requestsMax)),
     });
     const { read, write, ack, renewal } = SHORT_CALLS_MAX;
+    const writes = ({ clock }: BatchesParts): CongestionWindow =>
+      new CongestionWindow(clock, SHORT_WRITES_MIN, write);
     this.#short =
       parts === undefined
         ? this.#alone
         : {
             read: short(parts, read, 32),
-            write: short(parts, write, 32),
+            write: short(parts, writes(parts), 32),
             "any-node": short(parts, read, 16),
             ack: short(parts, ack, 16),
             renewal: short(parts, renewal, 16),
-            "take-place": short(parts, write, 8),
+            "take-place": short(parts, writes(parts), 8),
             "renew-place": short(parts, write, 8),
           };
   }
