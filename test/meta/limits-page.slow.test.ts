@@ -85,6 +85,7 @@ const FIXED: Readonly<Record<string, readonly number[]>> = {
   "watches, or subscribed Redis connections": [WATCHES_MAX],
   URL: [LIMITS.urlBytesMax, LIMITS.tunnelledUrlBytesMax],
   headers: [LIMITS.headerBytesMax, LIMITS.headersMax],
+  batch: [LIMITS.batchCallsMax, LIMITS.batchBytesMax, LIMITS.batchValueBytesMax],
   "/v1/redis": [COMMANDS_MAX, BODY_BYTES_MAX],
   "page of a list": [LIMITS.listItemsMax, LIMITS.listBytesMax],
   transaction: [LIMITS.transactionStepsMax, LIMITS.transactionBytesMax],

@@ -200,7 +200,7 @@ test("a revision that deleted more keys than a transaction takes is taken back, 
   assert.deepEqual([refused, await run(["list", "k", "--count"])], [1, [0, "1\n", ""]]);
 });
 
-test("Undo reads the old values in small groups, which need few connections", async () => {
+test("Undo reads the old values in small groups", async () => {
   const lines = Array.from({ length: 100 }, (_, at) => `{"key":"k${at}","value":"${at}"}`);
   await run(["import"], lines.join("\n"));
   const { revision } = JSON.parse((await run(["del", "--all", "-o", "json"]))[1]);
@@ -208,10 +208,11 @@ test("Undo reads the old values in small groups, which need few connections", as
   let open = 0;
   let openMax = 0;
   fetch = (url, init) => {
-    open += 1;
+    const calls = url.endsWith("/v1/batch") ? JSON.parse(String(init.body)).calls.length : 1;
+    open += calls;
     openMax = Math.max(openMax, open);
     return answer(url, init).finally(() => {
-      open -= 1;
+      open -= calls;
     });
   };
   assert.equal((await run(["undo", `${revision}`]))[0], 0);
