@@ -61,6 +61,7 @@ export class Batch {
   readonly #members: Member[] = [];
   #length = 0;
   #unsettled = 0;
+  #isOnItsWay = false;
   #sentMs: number | undefined = undefined;
   /** Fires when no call needs the request any more. A lone call with a free slot has none. */
   #unwanted: AbortController | undefined = undefined;
@@ -106,8 +107,10 @@ export class Batch {
     });
   }
 
-  /** Calls `close` when no further attempt may join. Never rejects. */
+  /** Calls `close` when no further attempt may join. Never rejects. Only the first call counts. */
   async sendIn(slots: CallSlots, close: () => void): Promise<void> {
+    if (this.#isOnItsWay) return;
+    this.#isOnItsWay = true;
     const signal = slots.isFull || this.size > 1 ? this.#watchAll() : undefined;
     try {
       await slots.run(new Operation(this.#parts.clock, Infinity, signal), () => {
@@ -121,22 +124,13 @@ export class Batch {
   }
 
   async #send(): Promise<void> {
-    const { clock, send } = this.#parts;
     this.#endDue();
     const members = this.#members.filter(({ isSettled }) => !isSettled);
     const [first] = members;
     if (first === undefined) return;
     if (members.length > 1) return this.#sendTogether(members);
     this.#settles(first);
-    const { http, limits, operation } = first.attempt;
-    const timeoutMs = operation.remainingMs();
-    return first.resolve(await sendOnce(send, clock, this.#signed(http), { ...limits, timeoutMs }));
-  }
-
-  #signed(request: HttpRequest): HttpRequest {
-    const { authorization } = this.#like;
-    if (authorization === undefined) return request;
-    return { ...request, headers: { ...request.headers, authorization } };
+    return first.resolve(await sendAlone(this.#parts, first.attempt));
   }
 
   async #sendTogether(members: readonly Member[]): Promise<void> {
@@ -166,7 +160,7 @@ export class Batch {
       expects,
       isRepeatable: !isPatient(this.#like.limits),
     };
-    const whole = await sendOnce(send, clock, this.#signed(request), this.#limitsOf(members));
+    const whole = await sendOnce(send, clock, signed(request, this.#like), this.#limitsOf(members));
     if (this.#unsettled === 0) return;
     const result = resultOfWhole(whole);
     for (const member of members) if (this.#settles(member)) member.resolve(result);
@@ -243,6 +237,17 @@ export class Batch {
     if (this.#unsettled === 0) this.#cancelTimer?.();
     return true;
   }
+}
+
+export function sendAlone({ clock, send }: BatchParts, attempt: Attempt): Promise<TryResult> {
+  const { http, limits, operation } = attempt;
+  const timeoutMs = operation.remainingMs();
+  return sendOnce(send, clock, signed(http, attempt), { ...limits, timeoutMs });
+}
+
+function signed(request: HttpRequest, { authorization }: Attempt): HttpRequest {
+  if (authorization === undefined) return request;
+  return { ...request, headers: { ...request.headers, authorization } };
 }
 
 /** An attempt that cannot be repeated has no limit on silence, and must not get a neighbour's. */

@@ -6,7 +6,7 @@
  * one serverless request.
  */
 import type { KvClientOptions } from "../options.ts";
-import { type Attempt, Batch, type BatchParts } from "./batch.ts";
+import { type Attempt, Batch, type BatchParts, sendAlone } from "./batch.ts";
 import type { CallSlots } from "./call-slots.ts";
 import { lostBy, type TryResult } from "./http-try.ts";
 
@@ -23,14 +23,16 @@ export interface BatchesParts extends BatchParts {
   readonly nextTurn: (() => Promise<void>) | undefined;
 }
 
-export class Batches {
+export interface Sender {
+  send(attempt: Attempt): Promise<TryResult>;
+}
+
+export class Batches implements Sender {
   readonly #parts: BatchesParts;
   /** One for each request. */
   readonly #slots: CallSlots;
   /** The batch that the next attempt may join. */
   #open: Batch | undefined = undefined;
-  /** Ends its wait for the other events of the turn. */
-  #sendOpen: (() => void) | undefined = undefined;
 
   constructor(parts: BatchesParts, slots: CallSlots) {
     this.#parts = parts;
@@ -39,41 +41,44 @@ export class Batches {
 
   /** Rejects only if the call ends before the attempt is sent. */
   send(attempt: Attempt): Promise<TryResult> {
+    return this.#withToken(attempt, this.#join);
+  }
+
+  /** Gives the attempt its own request, which leaves after the attempts that came before it. */
+  sendAlone(attempt: Attempt): Promise<TryResult> {
+    return this.#withToken(attempt, (ready) => {
+      this.#flush();
+      return sendAlone(this.#parts, ready);
+    });
+  }
+
+  #withToken(attempt: Attempt, send: Sender["send"]): Promise<TryResult> {
     const { token } = this.#parts;
-    return typeof token === "function" ? this.#sendAs(token, attempt) : this.#join(attempt);
+    return typeof token === "function" ? sendAs(token, attempt, send) : send(attempt);
   }
 
-  /** The function may give each caller another token, as from an AsyncLocalStorage. */
-  async #sendAs(token: () => string | Promise<string>, attempt: Attempt): Promise<TryResult> {
-    const asked = (async () => ({ bearer: await token() }))().catch((cause: unknown) => ({
-      cause,
-    }));
-    const given = await attempt.operation.wait(asked);
-    if ("cause" in given) return lostBy(given.cause, "not-sent");
-    return this.#join({ ...attempt, authorization: `Bearer ${given.bearer}` });
-  }
-
-  #join(attempt: Attempt): Promise<TryResult> {
+  readonly #join: Sender["send"] = (attempt) => {
     const joined = this.#open?.join(attempt);
     if (joined !== undefined) return joined;
     // The node can work on a full batch while the program creates the calls of the next one.
-    this.#sendOpen?.();
-    this.#sendOpen = undefined;
+    this.#flush();
     const batch = new Batch(this.#parts, attempt);
     this.#open = batch;
     void this.#run(batch);
     return batch.first;
+  };
+
+  #flush(): void {
+    const batch = this.#open;
+    this.#open = undefined;
+    void batch?.sendIn(this.#slots, () => {});
   }
 
   async #run(batch: Batch): Promise<void> {
     const { mayDrop, nextTurn } = this.#parts;
     // A busy program gets further calls from the other events of this turn.
-    if (nextTurn !== undefined && !this.#slots.isIdle) {
-      await new Promise<void>((resolve) => {
-        this.#sendOpen = resolve;
-        void nextTurn().then(resolve);
-      });
-    } else {
+    if (nextTurn !== undefined && !this.#slots.isIdle) await nextTurn();
+    else {
       for (let quiet = 0, size = 1; quiet < QUIET_MICROTASKS; quiet += 1) {
         await undefined;
         if (batch.size > size) quiet = 0;
@@ -87,4 +92,16 @@ export class Batches {
   #close(batch: Batch): void {
     if (this.#open === batch) this.#open = undefined;
   }
+}
+
+/** The function may give each caller another token, as from an AsyncLocalStorage. */
+async function sendAs(
+  token: () => string | Promise<string>,
+  attempt: Attempt,
+  send: Sender["send"],
+): Promise<TryResult> {
+  const asked = (async () => ({ bearer: await token() }))().catch((cause: unknown) => ({ cause }));
+  const given = await attempt.operation.wait(asked);
+  if ("cause" in given) return lostBy(given.cause, "not-sent");
+  return send({ ...attempt, authorization: `Bearer ${given.bearer}` });
 }

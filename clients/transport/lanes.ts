@@ -3,14 +3,14 @@
  * each lane, short calls share requests, and the others have a request each.
  */
 import { type Candidate, isShort } from "./batch-call.ts";
-import { Batches, type BatchesParts } from "./batches.ts";
+import { Batches, type BatchesParts, type Sender } from "./batches.ts";
 import { CallSlots, LISTS_MAX, PLACES_MAX } from "./call-slots.ts";
 import { CongestionWindow } from "./congestion-window.ts";
 import type { Heartbeats } from "./heartbeats.ts";
 
 export interface Lane {
   readonly slots: CallSlots;
-  readonly batches: Batches | undefined;
+  readonly batches: Sender | undefined;
 }
 
 /**
@@ -51,7 +51,7 @@ export class Lanes {
     });
     const usual = alone();
     this.list = alone(LISTS_MAX);
-    this.#alone = {
+    const ofAlone = {
       read: usual,
       write: usual,
       "any-node": alone(),
@@ -60,30 +60,31 @@ export class Lanes {
       "take-place": alone(PLACES_MAX),
       "renew-place": alone(PLACES_MAX),
     };
+    if (parts === undefined) {
+      this.#alone = ofAlone;
+      this.#short = ofAlone;
+      return;
+    }
     // A call that waits for its session keeps its slot, so batches must not need the same slots.
-    const short = (
-      given: BatchesParts,
-      limit: number | CongestionWindow,
-      requestsMax: number,
-    ): Lane => ({
+    const short = (limit: number | CongestionWindow, requestsMax: number) => ({
       slots: new CallSlots(heartbeats, limit),
-      batches: new Batches(given, new CallSlots(heartbeats, requestsMax)),
+      batches: new Batches(parts, new CallSlots(heartbeats, requestsMax)),
     });
     const { read, write, ack, renewal } = SHORT_CALLS_MAX;
-    const writes = ({ clock }: BatchesParts): CongestionWindow =>
-      new CongestionWindow(clock, SHORT_WRITES_MIN, write);
-    this.#short =
-      parts === undefined
-        ? this.#alone
-        : {
-            read: short(parts, read, 32),
-            write: short(parts, writes(parts), 32),
-            "any-node": short(parts, read, 16),
-            ack: short(parts, ack, 16),
-            renewal: short(parts, renewal, 16),
-            "take-place": short(parts, writes(parts), 8),
-            "renew-place": short(parts, write, 8),
-          };
+    const window = () => new CongestionWindow(parts.clock, SHORT_WRITES_MIN, write);
+    const writes = short(window(), 32);
+    this.#short = {
+      read: short(read, 32),
+      write: writes,
+      "any-node": short(read, 16),
+      ack: short(ack, 16),
+      renewal: short(renewal, 16),
+      "take-place": short(window(), 8),
+      "renew-place": short(write, 8),
+    };
+    // Otherwise a long write would always overtake the short ones that began just before it.
+    const afterShort: Sender = { send: (attempt) => writes.batches.sendAlone(attempt) };
+    this.#alone = { ...ofAlone, write: { slots: usual.slots, batches: afterShort } };
   }
 
   of(name: LaneName, call: Candidate): Lane {
