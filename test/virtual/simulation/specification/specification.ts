@@ -517,9 +517,7 @@ export class Specification {
       case "transaction": {
         const whole = withoutPrevious(result);
         if (isSameResult(whole, answered)) return whole;
-        return isSameResult(inNumbers(result), answered)
-          ? answered
-          : withoutFailed(inNumbers(result));
+        return shortened(whole, answered);
       }
       default:
         return result;
@@ -587,8 +585,18 @@ export function withoutPrevious<Result extends KvResult>(result: Result): Result
  */
 function asRemembered(fate: KvResult, answered: KvResult): KvResult {
   if (fate.kind !== "keyed" || isSameResult(fate, answered)) return fate;
-  const isLarge = jsonOf(fate.answer).length > ANSWER_BYTES_MAX / 2;
-  return isLarge ? { ...fate, answer: inNumbers(fate.answer) } : fate;
+  if (!isLarge(fate.answer) || answered.kind !== "keyed") return fate;
+  return { ...fate, answer: shortened(fate.answer, answered.answer) };
+}
+
+function isLarge(answer: Answer): boolean {
+  return jsonOf(answer).length > ANSWER_BYTES_MAX / 2;
+}
+
+/** Without room, a transaction forgets its results, its failed conditions, or both. */
+function shortened(whole: Answer, answered: KvResult): Answer {
+  const forms = [inNumbers(whole), ...(isLarge(whole) ? [withoutFailed(whole)] : [])];
+  return forms.find((form) => isSameResult(form, answered)) ?? withoutFailed(inNumbers(whole));
 }
 
 export function inNumbers(result: Answer): Answer {
@@ -598,7 +606,6 @@ export function inNumbers(result: Answer): Answer {
   return isAbsent ? result : { kind: "record", record: "omitted" };
 }
 
-/** A session without room for the whole answer forgets the failed conditions, too. */
 function withoutFailed(result: Answer): Answer {
   if (result.kind !== "transaction") return result;
   const { failed: _failed, ...rest } = result;
