@@ -3,7 +3,6 @@
  * their errors.
  */
 import { systemClock } from "../clock.ts";
-import { keepingJsonText } from "../encoding/json-text.ts";
 import { InvalidArgumentError, KvClientError } from "../errors.ts";
 import { KvClient } from "../kv-client.ts";
 import { parseEndpoints } from "../transport/endpoint.ts";
@@ -175,7 +174,7 @@ async function openContext(
       void say(io, `no node listens at ${endpoints.join(", ")}; trying again`);
     };
     const ask = tellingOfRefusals(fetch, endpoints, tell);
-    return new KvClient({ ...options, endpoints, fetch: keepingJsonText(ask) });
+    return new KvClient({ ...options, endpoints, fetch: ask, json: "text" });
   };
   const named = shell && !values.endpoint ? shell.named : endpointsOf(values, io);
   return {

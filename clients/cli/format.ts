@@ -65,7 +65,7 @@ function jsonValue(entry: Entry): string {
   return jsonLine(entry.type === "binary" ? toBase64(entry.value) : entry.value);
 }
 
-/** `keepingJsonText` (json-text.ts) has replaced the value with its text. */
+/** The option `json: "text"` has replaced the value with its text. */
 function storedText(value: unknown): string {
   if (typeof value === "string") return value;
   throw new TypeError("a JSON value has been parsed");

@@ -166,7 +166,7 @@ function schedulesText(schedules: readonly ListedSchedule[], isJson: boolean): s
   return tableOf([["SCHEDULE", "NEXT"], ...rows]);
 }
 
-/** `keepingJsonText` has replaced a JSON value with its text. */
+/** The option `json: "text"` has replaced a JSON value with its text. */
 function jsonJob({ value, ...job }: ListedJob<unknown>): string {
   const plain = value instanceof Uint8Array ? toBase64(value) : String(value);
   const json = job.type === "json" ? shownJson(plain) : jsonLine(plain);

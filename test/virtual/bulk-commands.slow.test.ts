@@ -220,6 +220,15 @@ test("Undo reads the old values in small groups", async () => {
   assert.deepEqual(await run(["list", "--count"]), [0, "100\n", ""]);
 });
 
+test("Undo restores the exact text of several JSON values", async () => {
+  const values = ['{"id":12345678901234567890}', '"123"', "1.0"];
+  for (const [at, value] of values.entries()) await run(["put", `k${at}`, value, "--json"]);
+  const { revision } = JSON.parse((await run(["del", "--all", "-o", "json"]))[1]);
+  assert.equal((await run(["undo", `${revision}`]))[0], 0);
+  for (const [at, value] of values.entries())
+    assert.deepEqual(await run(["get", `k${at}`]), [0, `${value}\n`, ""]);
+});
+
 test("Undo ends its watch only after it has read the old values", async () => {
   await run(["put", "k", "old"]);
   await run(["del", "k"]);
