@@ -82,9 +82,10 @@ export class Lanes {
       "take-place": short(window(), 8),
       "renew-place": short(write, 8),
     };
-    // Otherwise a long write would always overtake the short ones that began just before it.
+    // Short and long writes leave in the order in which they began.
     const afterShort: Sender = { send: (attempt) => writes.batches.sendAlone(attempt) };
-    this.#alone = { ...ofAlone, write: { slots: usual.slots, batches: afterShort } };
+    const slots = new CallSlots(heartbeats, undefined, writes.slots);
+    this.#alone = { ...ofAlone, write: { slots, batches: afterShort } };
   }
 
   of(name: LaneName, call: Candidate): Lane {
