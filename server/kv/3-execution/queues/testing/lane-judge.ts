@@ -172,7 +172,10 @@ export class LaneJudge {
     if (job === undefined) return false;
     if (change.does === "renew") {
       const gates = this.#hasIndex ? [undefined, job.lane] : [undefined];
-      if (job.due <= this.#now && gates.some((name) => this.#slot(name) > this.#now)) {
+      // Until the index is whole, the queue cannot tell whether another job has the lane's slot.
+      const mayLackSlot =
+        queue.settings.index === "partial" || gates.some((name) => this.#slot(name) > this.#now);
+      if (job.due <= this.#now && mayLackSlot) {
         this.#count("late renewal refused");
         return false;
       }
