@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { CLUSTER_HEADER } from "../contract.ts";
-import { keepingJsonText } from "../encoding/json-text.ts";
 import { AbortedError, ClientClosedError, CompactedError } from "../errors.ts";
 import { KvClient } from "../kv-client.ts";
 import type { WatchOptions } from "../options.ts";
@@ -259,9 +258,8 @@ for (const json of ["value", "text"] as const) {
       },
       cancel: () => connection.cancel(),
     };
-    const plain: Fetch = async () => streamOf(slow);
-    const fetch = json === "text" ? keepingJsonText(plain) : plain;
-    const kv = new KvClient({ endpoints: "n1:8001", fetch, clock });
+    const fetch: Fetch = async () => streamOf(slow);
+    const kv = new KvClient({ endpoints: "n1:8001", fetch, clock, json });
     const [told] = await take({ kv, clock }, { from: 4, signal: signalAt(clock, 120_000) }, 1);
     assert.equal(told?.kind, "change");
     assert.ok(clock.now() > 60_000);

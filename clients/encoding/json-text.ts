@@ -5,14 +5,12 @@
  *
  * Only JSON answers matter; other answers fail to parse in any case.
  */
-import type { FetchInit, FetchResponse, StreamReader } from "../transport/http-try.ts";
+import type { FetchResponse, Send, StreamReader } from "../transport/http-try.ts";
 
-type Asking<Init> = (url: string, init: Init) => Promise<FetchResponse>;
-
-/** Wraps a `fetch` so that JSON values in records are replaced with their text. */
-export function keepingJsonText<Init = FetchInit>(fetch: Asking<Init>): Asking<Init> {
+/** Wraps `send` so that JSON values in records are replaced with their text. */
+export function keepingJsonText(send: Send): Send {
   return async (url, init) => {
-    const response = await fetch(url, init);
+    const response = await send(url, init);
     return {
       url: response.url,
       status: response.status,
