@@ -433,8 +433,8 @@ test("the past on the command line: a revision, a history, a count, and the last
     "/v1/kv?count=true&prefix=a",
     // What lists lack is counted, too.
     "/v1/kv?count=true&prefix=a&limit=1",
-    "/v1/kv?keys=true&reverse=true&limit=1000&revision=5",
-    "/v1/kv?count=true&limit=1&revision=5",
+    "/v1/kv?keys=true&prefix=&reverse=true&limit=1000&revision=5",
+    "/v1/kv?count=true&prefix=&limit=1&revision=5",
   ]);
 });
 

@@ -78,7 +78,7 @@ async function keysFor(
   { client, timeoutMs = TIMEOUT_MS }: OfferContext,
 ): Promise<readonly Offer[]> {
   try {
-    const prefix = typed === "" ? undefined : typedPrefix(typed);
+    const prefix = typedPrefix(typed);
     const options = { limit: KEYS_MAX, consistency: "stale", timeoutMs } as const;
     const { items } = await client.listKeys({ ...options, prefix });
     return items.map((key) => ({ word: shown(key), summary: "" }));

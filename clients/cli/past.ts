@@ -30,7 +30,7 @@ export async function diff(
 ): Promise<number> {
   const { client, io, isJson, signal } = context;
   const from = wholeNumber("revision", typedRevision) ?? 0;
-  const prefix = typed === "" ? undefined : typedPrefix(typed);
+  const prefix = typedPrefix(typed);
   const before =
     from === BEGINNING ? undefined : client.entries({ prefix, revision: from, signal });
   const differences = differencesOf(before, client.entries({ prefix, signal }));

@@ -74,7 +74,7 @@ async function history(context: Context, key: Key, options: ReadOptions) {
 export async function list(context: Context, [typed = ""]: readonly string[], values: Values) {
   const { client, io, isJson, signal } = context;
   const limit = wholeNumber("limit", values.limit) ?? Number.POSITIVE_INFINITY;
-  const prefix = typed === "" ? undefined : typedPrefix(typed);
+  const prefix = typedPrefix(typed);
   const range = { ...readOptions(values), signal, prefix, reverse: values.reverse };
   const isAll = wantsCollections(values);
   if (values.count) {
@@ -140,7 +140,7 @@ const NOT_BEGUN =
 export async function watch(context: Context, [typed]: readonly string[], values: Values) {
   const { client, io, isJson, signal } = context;
   if (values.key && typed === undefined) throw new UsageError("which key?");
-  const prefix = typed === undefined ? undefined : typedPrefix(typed);
+  const prefix = typedPrefix(typed ?? "");
   const options = {
     ...(values.key && typed !== undefined ? { keys: [typedKey(typed)] } : { prefix }),
     snapshot: values.snapshot,
