@@ -23,6 +23,7 @@ const PINNED: readonly (readonly [Talk, hex: string])[] = [
   [{ kind: "script-flush" }, "05"],
   [{ kind: "gap" }, "08"],
   [{ kind: "finished" }, "09"],
+  [{ kind: "rights", revision: 5 }, "0a0500000000000000"],
   [{ kind: "address", host: "a", port: 6379 }, "060100000061eb180000"],
   [
     {
@@ -55,5 +56,5 @@ test("fields that a later release appends are ignored", () => {
 test("talk that is cut off, unknown or impossible is ignored", () => {
   for (const [, hex] of PINNED) assert.equal(decodeHex(hex.slice(0, -2)), undefined, hex);
   const toPattern = "00010000000000000000";
-  for (const hex of ["0a", toPattern, "01ffffffff"]) assert.equal(decodeHex(hex), undefined, hex);
+  for (const hex of ["0b", toPattern, "01ffffffff"]) assert.equal(decodeHex(hex), undefined, hex);
 });

@@ -38,6 +38,8 @@ export type Talk =
   | { readonly kind: "gap" }
   /** The node stops, and has sent the messages of all of its commands. */
   | { readonly kind: "finished" }
+  /** Later messages are only for subscribers whose rights are those of this revision, or newer. */
+  | { readonly kind: "rights"; readonly revision: number }
   /** Where clients find the Redis port of the node. */
   | { readonly kind: "address"; readonly host: string; readonly port: number }
   | ({ readonly kind: "beacon" } & Beacon);
@@ -113,6 +115,7 @@ const TALK: TalkFormat<Talk> = union("kind", {
   ],
   gap: [8, {}],
   finished: [9, {}],
+  rights: [10, { revision: UINT }],
 });
 
 class TalkError extends Error {}
