@@ -14,7 +14,7 @@ export function encodeWords(words: Words): string {
 
 /** Whether the server says that the command has no effect, now or later. */
 export function isRefusal(reply: Reply): boolean {
-  return typeof reply === "string" && /^-(?:CLUSTERDOWN|TRYAGAIN|LOADING|MISCONF) /u.test(reply);
+  return typeof reply === "string" && /^-(?:CLUSTERDOWN|TRYAGAIN|LOADING|MISCONF):? /u.test(reply);
 }
 
 export function isUnknown(reply: Reply): boolean {

@@ -69,7 +69,7 @@ async function count(cluster: Cluster, id: number, isOver: () => boolean): Promi
     if (line?.startsWith(":")) counted.done += 1;
     else if (line === undefined || line.startsWith("-UNCERTAIN outcome unknown"))
       counted.unknown += 1;
-    else assert.match(line, /^-(?:CLUSTERDOWN|TRYAGAIN|LOADING) /u);
+    else assert.match(line, /^-(?:CLUSTERDOWN|TRYAGAIN|LOADING):? /u);
   }
   client.close();
   return counted;

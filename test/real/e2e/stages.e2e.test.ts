@@ -78,7 +78,7 @@ async function probeAll(nodes: Nodes, id: number, callers: Callers): Promise<Ans
  */
 async function probeWarm(nodes: Nodes, callers: Callers): Promise<Answers> {
   const first = await probeAll(nodes, HELD, callers);
-  const late = /^(?:TRYAGAIN overloaded|etcdserver: not capable|there is no connection)/u;
+  const late = /^(?:TRYAGAIN:? overloaded|etcdserver: not capable|there is no connection)/u;
   const isLate = [...first.values()].some((answer) => late.test(answer));
   return isLate ? await probeAll(nodes, HELD, callers) : first;
 }

@@ -177,7 +177,7 @@ async function differenceAfterLoss(
   done: readonly Answered[],
 ): Promise<Difference | undefined> {
   const reply = String(done[0]?.reply);
-  if (/^-(?:LOADING|CLUSTERDOWN) /u.test(reply))
+  if (/^-(?:LOADING|CLUSTERDOWN):? /u.test(reply))
     return await differenceAfter(reference, cluster, []);
   if (!isUnknown(reply)) return await differenceAfter(reference, cluster, done);
   if ((await differenceInData(reference, cluster.leader)) === undefined) return undefined;

@@ -210,7 +210,7 @@ test("a queue of long commands through the slowest follower has no unknown outco
   const replies = Array.from({ length: 30 }, () => cluster.send(follower, [PUSH_MANY]));
   for (const reply of replies) {
     cluster.until("the next command is answered", () => reply.length > 0);
-    assert.match(`${reply}`, /^(:|-TRYAGAIN overloaded)/u);
+    assert.match(`${reply}`, /^(:|-TRYAGAIN:? overloaded)/u);
   }
   const applied = replies.filter((reply) => `${reply}`.startsWith(":")).length;
   assert.ok(applied >= 10, `${applied}`);

@@ -2,9 +2,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type PortClient, PortNode } from "../testing/ports.ts";
 import { encode } from "../testing/talker.ts";
+import { PIECE_BYTES } from "../wire/reply.ts";
 
 const LOADING = "-LOADING no leader can be reached; nothing was done\r\n";
 const DOWN = LOADING.replace("LOADING", "CLUSTERDOWN");
+const FIRST_DOWN = LOADING.replace("LOADING", "CLUSTERDOWN:");
 const INCR = "INCR n\r\n";
 const LARGE = encode(["DEL", ...Array.from({ length: 700 }, (_, at) => `key${at}`)]);
 const TRANSACTION = "MULTI\r\nINCR n\r\nEXEC\r\n";
@@ -58,7 +60,7 @@ test("A read behind an applied write of its pipeline gets no LOADING", async () 
 test("A refusal gets no LOADING if a later message of the same run is published", async () => {
   const { node, client, subscriber } = await start();
   await loseLeader(node);
-  assert.equal(await client.say(`${INCR}PUBLISH news hi\r\n`), `${DOWN}:1\r\n`);
+  assert.equal(await client.say(`${INCR}PUBLISH news hi\r\n`), `${FIRST_DOWN}:1\r\n`);
   assert.match(await subscriber.say(), /hi/u);
 });
 
@@ -144,7 +146,7 @@ test("A connection that must stay open gets no LOADING for a pipeline, and recov
     await client.say("HELLO 3\r\n");
     await client.say(`${first}\r\n`);
     await loseLeader(node);
-    assert.equal(await client.say(INCR + INCR), DOWN + DOWN, first);
+    assert.equal(await client.say(INCR + INCR), FIRST_DOWN + DOWN, first);
     node.setLeader(true);
     assert.equal(await count(node), ":0\r\n");
     assert.equal(await client.say(INCR + INCR), ":1\r\n:2\r\n", first);
@@ -155,9 +157,33 @@ test("A client is sent away only after the rest of a half applied pipeline could
   const { node, client } = await start(true);
   await client.say(INCR + INCR);
   await loseLeader(node);
-  assert.equal(await client.say(INCR + INCR), DOWN + DOWN);
-  assert.equal(await client.say(INCR + INCR), DOWN + DOWN);
+  assert.equal(await client.say(INCR + INCR), FIRST_DOWN + DOWN);
+  assert.equal(await client.say(INCR + INCR), FIRST_DOWN + DOWN);
   assert.equal(client.isEnded, false);
   node.gateway.clock.advance(1_000);
   assert.equal(client.isEnded, true);
+});
+
+/** go-redis sends all of a pipeline again if its first reply matches this. */
+const REPEATED_BY_GO_REDIS = /^-(?:TRYAGAIN|CLUSTERDOWN|LOADING) /u;
+
+test("go-redis repeats no pipeline whose later write is applied", async () => {
+  const large = encode(["ECHO", "x".repeat(PIECE_BYTES)]);
+  for (const reason of ["expiring", "overloaded", "disputed"] as const) {
+    for (const rest of [...WRITES, large + INCR, "IN"]) {
+      const { node, client } = await start();
+      await client.say(INCR + INCR);
+      node.gateway.readOutcome = { kind: "refused", reason, leader: undefined };
+      const replies = await client.say(`GET a\r\n${rest}`);
+      assert.match(replies, /^-(?:TRYAGAIN|CLUSTERDOWN): [^\n]*nothing was done\r\n/u, reason);
+      assert.doesNotMatch(replies, REPEATED_BY_GO_REDIS);
+    }
+  }
+});
+
+test("go-redis still repeats a refused command that is alone", async () => {
+  const { node, client } = await start();
+  node.gateway.readOutcome = { kind: "refused", reason: "expiring", leader: undefined };
+  assert.match(await client.say("GET a\r\n"), REPEATED_BY_GO_REDIS);
+  assert.match(await client.say(`${INCR}GET a\r\n`), /^:1\r\n-TRYAGAIN expired /u);
 });

@@ -6,8 +6,12 @@
  * The protocol does not mark the end of a pipeline. A request is one command or one transaction,
  * and a pause is a moment at which all input is answered. A pause ends a pipeline only between a
  * single small request and another small one, where no library divides its output.
+ *
+ * go-redis also repeats a whole pipeline if its first reply begins with TRYAGAIN or CLUSTERDOWN and
+ * a space. Later commands may be applied, so that reply gets a colon after its first word.
  */
 import type { Clock, MonotonicMs } from "../../../../raft/index.ts";
+import type { ByteString } from "../../../kv/index.ts";
 import { type Action, fail } from "../action.ts";
 import { isPublishing } from "../channels/starting.ts";
 import type { CompiledCommand } from "../execution/next-run.ts";
@@ -16,6 +20,8 @@ import { QUEUED } from "./transaction.ts";
 
 /** The refusals of SENTINEL end differently, and keep their first word. */
 const OUTAGE = /^(?:CLUSTERDOWN(?= .*; nothing was done$)|LOADING(?= this node ))/u;
+const REPEATING = /^-(?:TRYAGAIN|CLUSTERDOWN)(?= )/u;
+const WORD_BYTES = "-CLUSTERDOWN ".length;
 /** redis-py sends a command of over 6,000 bytes apart from those around it. */
 const LARGE_BYTES = 4_096;
 /** The protocol adds at least this much to each word. */
@@ -30,6 +36,7 @@ export class Pipeline {
   #isWriting = false;
   #refusal: { readonly text: string; readonly untilMs: MonotonicMs } | undefined;
   #isAfterPause = true;
+  #hasReplied = false;
   /** Whether the next pause may lie within the pipeline. */
   #mayGoOn = false;
 
@@ -51,6 +58,20 @@ export class Pipeline {
 
   paused(): void {
     this.#isAfterPause = true;
+    this.#hasReplied = false;
+  }
+
+  /** Returns what to send for `replies`. `isAlone` says that only one command has arrived. */
+  sending(replies: ByteString, isAlone: boolean): ByteString {
+    if (this.#hasReplied || replies === "") return replies;
+    this.#hasReplied = true;
+    return isAlone ? replies : replies.replace(REPEATING, "$&:");
+  }
+
+  sendingPieces([first, ...rest]: readonly Buffer[], isAlone: boolean): readonly Buffer[] {
+    if (first === undefined) return rest;
+    const beginning = this.sending(first.toString("latin1", 0, WORD_BYTES), isAlone);
+    return [Buffer.from(beginning, "latin1"), first.subarray(WORD_BYTES), ...rest];
   }
 
   received(bytes: number, wordCount: number, isInTransaction: boolean): void {

@@ -17,7 +17,7 @@ import type { Pulse } from "./pulse.ts";
 import { contentOf, labelOf } from "./value.ts";
 
 /** The prefixes of errors that mean that nothing was done. */
-export const REFUSED = /^(?:CLUSTERDOWN|TRYAGAIN|LOADING|MISCONF|OOM|EXECABORT) /u;
+export const REFUSED = /^(?:CLUSTERDOWN|TRYAGAIN|LOADING|MISCONF|OOM|EXECABORT):? /u;
 const ANSWERS_WITHIN_MS = 3_000;
 const CONNECTS_WITHIN_MS = 700;
 const RETRIES_AFTER_MS = 100;

@@ -13,7 +13,7 @@ const SIZE =
 const FULL = /^OOM |QUOTA_EXCEEDED/u;
 /** The other clients of a crowd have filled the node's account, or grown the value. */
 const CROWDED =
-  /^TRYAGAIN |fill the memory|OVERLOADED|TOO_MANY_LISTS|too many requests|exceeds maximum/u;
+  /^TRYAGAIN:? |fill the memory|OVERLOADED|TOO_MANY_LISTS|too many requests|exceeds maximum/u;
 /** Whether a script reaches its limit on time depends on the machine. */
 const SLOW_SCRIPT = /the script runs too long/u;
 

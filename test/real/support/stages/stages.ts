@@ -42,11 +42,11 @@ const REPAIRING =
   /^(?:STARTING|LOADING this node is repairing|etcdserver: not capable|not greeted)/u;
 /** Over gRPC, the last text is the only one upon which clientv3 repeats a write. */
 const NO_LEADER =
-  /^(?:NO_LEADER|(?:LOADING|CLUSTERDOWN) no leader|etcdserver: no leader|there is no connection)/u;
+  /^(?:NO_LEADER|(?:LOADING|CLUSTERDOWN:?) no leader|etcdserver: no leader|there is no connection)/u;
 /** Until a node has caught up once, it serves no stale reads and greets no gRPC client. */
 const LATE = new RegExp(`${NO_LEADER.source}|^(?:STARTING|not greeted)$`, "u");
 const FENCED =
-  /^(?:FENCED|(?:LOADING|CLUSTERDOWN) the state of this node differs|etcdserver: unhealthy)/u;
+  /^(?:FENCED|(?:LOADING|CLUSTERDOWN:?) the state of this node differs|etcdserver: unhealthy)/u;
 /** A leader with a full disk gives up its leadership, so there may be an election. */
 const FULL = new RegExp(
   `${NO_LEADER.source}|^(?:DISK_FULL|MISCONF the disk is full|etcdserver: mvcc: database space exceeded)`,

@@ -34,7 +34,7 @@ const COMMANDS: readonly [Words, ...Words[]] = [
   ["HGET", "absent", "field"],
 ];
 
-const FINAL_REPLY = /^-(?!LOADING |CLUSTERDOWN |TRYAGAIN this node is stopping)/u;
+const FINAL_REPLY = /^-(?!LOADING |CLUSTERDOWN:? |TRYAGAIN:? this node is stopping)/u;
 
 export class EarlyCaller {
   readonly id: number;
