@@ -100,6 +100,27 @@ function saveAsDashboard(origin: string, headers = {}): Promise<Response> {
   return fetch(`${origin}/v1/kv?key=saved`, init);
 }
 
+/** A waiter whose departure the proxy hides would get the lock. */
+async function assertWaiterLeaves(kv: KvClient, origin: string, name: string): Promise<void> {
+  const url = `${origin}/v1/locks/${name}`;
+  const headers = { Authorization: `Bearer ${TOKEN}` };
+  const untilWaiting = (count: number): Promise<true> =>
+    until({ what: `${name}: ${count} waiters`, limitMs: PATIENCE_MS }, async () => {
+      const { waiting } = Object(await (await fetch(url, { headers })).json());
+      return waiting === count || undefined;
+    });
+  await kv.lock(name, async () => {
+    const leaving = new AbortController();
+    const body = JSON.stringify({ owner: "gone", ttl: "1h", wait: "60s" });
+    const init = { method: "POST", headers, body, signal: leaving.signal };
+    const left = assert.rejects(fetch(url, init));
+    await untilWaiting(1);
+    leaving.abort();
+    await left;
+    await untilWaiting(0);
+  });
+}
+
 test("Both documented proxies serve all protocols, also after the leader's loss", {
   skip,
 }, async (context) => {
@@ -125,6 +146,7 @@ test("Both documented proxies serve all protocols, also after the leader's loss"
       const nodeOf = async (): Promise<unknown> =>
         Object(await (await fetch(`${origin}/v1/cluster`, { headers: authorized })).json()).nodeId;
       assert.deepEqual([await nodeOf(), await nodeOf()], new Array(2).fill(await nodeOf()), name);
+      await assertWaiterLeaves(clients.kv, origin, name);
       const longKey = `a//${"k".repeat(8_000)}`;
       await clients.kv.put(longKey, LARGE);
       const read = await fetch(`${origin}/v1/kv/${longKey}`, { headers: authorized });
