@@ -38,6 +38,10 @@ test("a target without parameters has an empty query", () => {
   for (const target of ["/x", "/x?", "/x?&&"]) assert.equal(parsed(target).size, 0, target);
 });
 
+test("the parameter that whatwg-fetch adds against caches is ignored", () => {
+  assert.deepEqual([...parsed("/x?a=1&_=1799500000000")], [["a", "1"]]);
+});
+
 test("unknown, repeated and broken parameters are refused by name", () => {
   assert.match(refused("/x?c=1"), /Unknown parameter c\. Known here: a, b, key\./);
   assert.match(refused("/x?recurse"), /Known here: a, b, key\. Use GET .*\?prefix=/);

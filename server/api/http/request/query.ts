@@ -23,6 +23,8 @@ const ELSEWHERE: ReadonlyMap<string, string> = new Map([
   ["consistent", "Reads are linearizable by default."],
   ["stale", "Use consistency=stale."],
 ]);
+/** jQuery and whatwg-fetch, which React Native uses, add this parameter to get past caches. */
+const CACHE_BUSTER = "_";
 const SAFE_NAME = /^[\w.-]{1,32}$/;
 
 /** `text` follows the question mark. Only a list may be repeated. */
@@ -32,6 +34,7 @@ export function parseQuery(text: string, allowed: Allowed): Readonly<Query> | Re
     if (part === "") continue;
     const equals = part.indexOf("=");
     const name = equals === -1 ? part : part.slice(0, equals);
+    if (name === CACHE_BUSTER) continue;
     if (!allowed.has(name)) return unknownParameter(name, allowed);
     const before = query[name];
     if (typeof before === "string") return badRequest(`The parameter ${name} is given twice.`);
