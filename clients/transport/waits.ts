@@ -7,16 +7,21 @@
 import type { Wanted } from "../contract/queue-contract.ts";
 import { RefusedError } from "../errors.ts";
 import type { CallOptions } from "../options.ts";
+import { nodeRuntime } from "./connections/runtime.ts";
 import type { Heartbeats } from "./heartbeats.ts";
 import { JoinedWaits, type WaitParts } from "./joined-waits.ts";
 
 /** With these, and all other calls, a client stays below a node's connections per address. */
 export const WAITS_MAX = 10_000;
 export const OWN_REQUESTS_MAX = 16;
+/** A browser opens six connections to a host, which joined waits, watches and calls need, too. */
+const OWN_REQUESTS_MAX_OUTSIDE_NODE = 2;
 
 export class Waits {
   readonly #joined: JoinedWaits;
   readonly #heartbeats: Heartbeats;
+  readonly #ownRequestsMax =
+    nodeRuntime() === undefined ? OWN_REQUESTS_MAX_OUTSIDE_NODE : OWN_REQUESTS_MAX;
   #count = 0;
   #ownRequests = 0;
 
@@ -39,7 +44,7 @@ export class Waits {
 
   /** Runs a request that waits. Returns undefined if the wait must be joined instead. */
   alone<Result>(request: () => Promise<Result>): Promise<Result> | undefined {
-    if (this.#ownRequests === OWN_REQUESTS_MAX) return undefined;
+    if (this.#ownRequests === this.#ownRequestsMax) return undefined;
     this.#ownRequests += 1;
     return this.#heartbeats.own(request, () => {
       this.#ownRequests -= 1;

@@ -236,3 +236,18 @@ test("After a failover, a wait asks only for the time that it has left", async (
     await clock.settle(Promise.all([kv.close(), received]));
   }
 });
+
+test("In a browser, waits leave half of the six connections to other calls", async (context) => {
+  const before = Object.getOwnPropertyDescriptor(globalThis, "navigator");
+  const browser = { value: { userAgent: "Mozilla/5.0" }, configurable: true };
+  Object.defineProperty(globalThis, "navigator", browser);
+  context.after(() => {
+    if (before === undefined) Reflect.deleteProperty(globalThis, "navigator");
+    else Object.defineProperty(globalThis, "navigator", before);
+  });
+  const client = new ObservedClient();
+  await useOwnRequests(client);
+  await client.pass(1_000);
+  assert.equal(client.open.size, 3);
+  await client.clock.settle(client.kv.close());
+});
