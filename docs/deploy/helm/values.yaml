@@ -13,7 +13,7 @@ restoreClockOff: false
 # 1 to 7. Remove the members with `raft-kv member remove` before you lower it.
 replicas: 3
 # How long a new pod must be ready before an upgrade replaces the next one. Clients that know the pods by name need
-# the time for which DNS is cached.
+# the time for which DNS is cached. Kubernetes obeys this from 1.34 on.
 minReadySeconds: 30
 
 # Set this to your own image (docs/install.md). The default is only for one that is already on the machines.
