@@ -144,8 +144,8 @@ const VALID = [
   put("/v1/kv/k", "1", "Idempotency-Key: once\r\n"),
   put("/v1/kv/k", "1", "Session: unknown;1;1\r\n"),
   "DELETE /v1/kv/k?prev HTTP/1.1\r\nHost: localhost\r\n\r\n",
-  put("/v1/kv/k", "a body", "", "DELETE"),
-  put("/v1/kv/a", "in a GET", "", "GET"),
+  put("/v1/kv/k", "{}", "", "DELETE"),
+  put("/v1/kv/a", "{}", "", "GET"),
   transact({
     then: [
       { op: "put", key: "t", value: "1" },
@@ -178,6 +178,8 @@ const VALID = [
 ];
 
 const ODD = [
+  put("/v1/kv/k", "a body", "", "DELETE"),
+  put("/v1/kv/a", "in a GET", "", "GET"),
   transact({ then: "nothing" }),
   LIVEZ,
   get("/v1/kv?key=a"),

@@ -6,7 +6,7 @@ import { LIMITS } from "../../../../clients/contract.ts";
 import { encodeOperation, rangeOf } from "../../../kv/index.ts";
 import * as schemas from "../openapi/answers.ts";
 import { GUARDED, json } from "../openapi/call.ts";
-import { ignoredBody } from "../request/body.ts";
+import { NO_FIELDS_IN_WRITE } from "../request/json-fields.ts";
 import { flag, limitOf, writeQuery } from "../request/parameters.ts";
 import { Resource } from "../routing/resource.ts";
 import { guardsOf, unconditionalHeaders } from "./conditions.ts";
@@ -40,7 +40,7 @@ rangeRoutes.addAccelerated(
     right: "command",
     query: deletionQuery,
     header: unconditionalHeaders("POST /v1/txn can delete a range with a condition"),
-    body: ignoredBody(),
+    body: NO_FIELDS_IN_WRITE,
     answers: [json(schemas.deleted, "Repeat the call while there are more.")],
     errors: ["BAD_KEY", "TOO_MANY_KEYS", ...GUARDED],
   },

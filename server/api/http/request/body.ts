@@ -55,10 +55,6 @@ export function readBody<Body>(
   });
 }
 
-export function ignoredBody(bytesMax?: number): BodyFormat<undefined> {
-  return { bytesMax, parse: () => undefined };
-}
-
 export interface SentValue {
   readonly value: Buffer;
   readonly type: ValueType;

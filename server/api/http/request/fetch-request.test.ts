@@ -51,6 +51,12 @@ test("the body of a Fetch request has the same bounds", async () => {
   assert.equal(gateway.reader.get("cut"), undefined);
 });
 
+test("a GET whose body the server has dropped is refused", async () => {
+  const statusWith = async (length: string): Promise<number> =>
+    (await call("/v1/kv", { headers: { "Content-Length": length } })).status;
+  assert.deepEqual([await statusWith("9"), await statusWith("2")], [400, 200]);
+});
+
 test("a stream goes on until its reader has had enough", async () => {
   const response = await call("/v1/watch?prefix=w/");
   const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();

@@ -5,6 +5,7 @@
 import type { App } from "../app.ts";
 import type { NodeHeaders } from "../response/node-headers.ts";
 import { badRequest, type RequestRefusal, tooLarge } from "../response/refusal.ts";
+import { NO_BODY } from "./json-fields.ts";
 import type { OpenedStream, RequestView, StreamEvents } from "./request-view.ts";
 
 /** Data that the request does not contain. */
@@ -76,6 +77,9 @@ function slashBehind(request: Request, pathname: string, prefix: string): Respon
 }
 
 async function bodyOf(request: Request, bytesMax: number): Promise<Buffer | RequestRefusal> {
+  // A server cannot put the body of a GET into a Request, but passes its length on.
+  if (request.body === null && Number(request.headers.get("content-length")) > "{}".length)
+    return NO_BODY;
   const chunks: Uint8Array[] = [];
   let bytes = 0;
   try {

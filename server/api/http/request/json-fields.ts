@@ -26,13 +26,15 @@ export function jsonFields<Fields>(
 /** An empty body, which the API document does not show. */
 export const NO_FIELDS: BodyFormat<unknown> = { ...jsonFields(nothing), schema: undefined };
 
-/** An empty body, for a route that declares the headers of writes. */
+export const NO_BODY: RequestRefusal = badRequest(
+  "This call takes no body. Give its parameters in the URL, and its conditions as headers.",
+);
+
+/** An empty body, for a read, or for a route that declares the headers of writes. */
 export const NO_FIELDS_IN_WRITE: BodyFormat<undefined> = {
   ...NO_FIELDS,
-  parse: (bytes) => {
-    const fields = parseFields(bytes, nothing);
-    return fields instanceof RequestRefusal ? fields : undefined;
-  },
+  parse: (bytes) =>
+    bytes.length > 0 && parseFields(bytes, nothing) instanceof RequestRefusal ? NO_BODY : undefined,
 };
 
 const HEADERS_OF_WRITES = [

@@ -57,7 +57,7 @@ export interface Route<Param = unknown, Query = unknown, Header = unknown, Body 
   readonly queryFirst?: z.ZodType;
   /** An object, or a transform of one. Other headers are ignored. */
   readonly header?: z.ZodType<Header>;
-  /** By default, the body of a request other than GET must be empty or `{}`. */
+  /** By default, the body must be empty or `{}`. */
   readonly body?: BodyFormat<Body>;
   readonly answers: readonly DocumentedAnswer[];
   /** Besides the errors that any request can get. */

@@ -10,7 +10,7 @@ import type { Need } from "../../access/principal.ts";
 import type { Gateway } from "../../gateway.ts";
 import type { Deps } from "../deps.ts";
 import { type BodyFormat, readBody } from "../request/body.ts";
-import { NO_FIELDS } from "../request/json-fields.ts";
+import { NO_FIELDS, NO_FIELDS_IN_WRITE } from "../request/json-fields.ts";
 import { parseQuery } from "../request/query.ts";
 import type { RequestView } from "../request/request-view.ts";
 import type { PlainResponse } from "../response/answer.ts";
@@ -73,7 +73,8 @@ export class Validator {
       typeof right === "string" && right !== "public" && right !== "token" && right !== "command";
     const refusal = isNeed ? lacking(gateway, [right]) : undefined;
     if (refusal !== undefined) return refusal;
-    return andThen(this.#body && readBody(this.#body, deps, request), (body) => {
+    const format = this.#body ?? (hasBody(request) ? NO_FIELDS_IN_WRITE : undefined);
+    return andThen(format && readBody(format, deps, request), (body) => {
       if (body instanceof RequestRefusal) return refuse(request, body);
       const call = { deps, gateway, request, param, query, header, body };
       if (typeof right === "string" || gateway.guard === undefined) return call;
@@ -117,6 +118,13 @@ export class Validator {
     this.#withoutHeaders ??= outputOf(header, {}, "header");
     return this.#withoutHeaders;
   }
+}
+
+/** A batch refuses the bodies of its reads itself, and shares its headers with them. */
+function hasBody(request: RequestView): boolean {
+  if (request.batch !== undefined) return false;
+  const length = request.header("content-length") ?? "0";
+  return length !== "0" || request.header("transfer-encoding") !== undefined;
 }
 
 /** Returns the answer to a caller who lacks one of these rights. */

@@ -58,7 +58,7 @@ test("a request that differs in one part is a conflict", async (context) => {
   const { port } = await start(context);
   assert.equal((await request(port, "PUT /v1/kv/a", [KEY], "1")).status, 200);
   for (const [line, headers, body] of [
-    ["DELETE /v1/kv/a", [], "1"],
+    ["DELETE /v1/kv/a", [], ""],
     ["PUT /v1/kv/b", [], "1"],
     ["PUT /v1/kv/a?db=1", [], "1"],
     ["PUT /v1/kv/a?ttl=1h", [], "1"],

@@ -6,7 +6,8 @@ import { nothing } from "../coordination/bodies.ts";
 import { runWrite } from "../keys/write.ts";
 import * as schemas from "../openapi/answers.ts";
 import { json, WRITING } from "../openapi/call.ts";
-import { type BodyFormat, ignoredBody } from "../request/body.ts";
+import type { BodyFormat } from "../request/body.ts";
+import { NO_FIELDS_IN_WRITE } from "../request/json-fields.ts";
 import { forwardQuery } from "../request/parameters.ts";
 import { RequestRefusal } from "../response/refusal.ts";
 import { Resource } from "../routing/resource.ts";
@@ -57,7 +58,7 @@ sessionRoutes.addAccelerated(
       .regex(SESSION_ID, "is not that of a session")
       .describe("The id of the session."),
     query: forwardQuery,
-    body: ignoredBody(BODY_BYTES_MAX),
+    body: NO_FIELDS_IN_WRITE,
     answers: [json(schemas.sessionClosed, "The session is closed.")],
     errors: ["SESSION_EXPIRED", ...WRITING],
   },

@@ -18,11 +18,19 @@ export type Announced = { readonly reason: string } & (
   | { readonly call: string; readonly added: RegExp }
 );
 
+const WITHOUT_BODY =
+  /\/(?:settle|claim|ack|release|pause|resume|cancel|redrive|promote)$|queues.*renew$/u;
+
 export const ANNOUNCED: readonly Announced[] = [
   {
     reason: "A transaction names its failed conditions.",
     call: "POST /v1/txn",
     added: /,"failed":\[[^\]]*\]/u,
+  },
+  {
+    reason: "A call that takes no body refuses one, and says so.",
+    leavesOut: ({ method, path, body }) =>
+      !["", "{}"].includes(body) && (method === "DELETE" || WITHOUT_BODY.test(path)),
   },
 ];
 
