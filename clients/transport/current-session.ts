@@ -40,6 +40,13 @@ export class CurrentSession {
     return this.#session?.isExpired === false ? this.#session : undefined;
   }
 
+  /** The nodes refuse the writes of earlier sessions, so only those of the current one count. */
+  afterWrites(run: () => void): void {
+    const session = this.current;
+    if (session === undefined) run();
+    else session.afterWrites(run);
+  }
+
   /** Returns undefined if the write must wait for its place, with `enter`. */
   enterNow(): Ticket | undefined {
     const session = this.current;

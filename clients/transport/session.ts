@@ -27,6 +27,8 @@ export class Session {
   readonly #unanswered = new Set<number>();
   /** In order of arrival. Each function is called once when its write may try to begin. */
   readonly #queue: (() => void)[] = [];
+  /** In ascending order. Each function is called once when all lower numbers are finished. */
+  readonly #awaited: { readonly below: number; readonly run: () => void }[] = [];
   readonly #windowMax: number;
 
   constructor(id: string, windowMax = SEQUENCES_UNANSWERED_MAX) {
@@ -63,6 +65,13 @@ export class Session {
     this.#unanswered.delete(sequence);
     while (this.#lowest < this.#next && !this.#unanswered.has(this.#lowest)) this.#lowest += 1;
     this.#admit();
+    while ((this.#awaited[0]?.below ?? Infinity) <= this.#lowest) this.#awaited.shift()?.run();
+  }
+
+  /** Calls `run` when all present writes are finished. No later write can then precede them. */
+  afterWrites(run: () => void): void {
+    if (this.#lowest === this.#next) run();
+    else this.#awaited.push({ below: this.#next, run });
   }
 
   expire(): void {
