@@ -19,8 +19,10 @@ export interface Job<Value> {
 
 export interface ListedJob<Value> extends Job<Value | string | Uint8Array> {
   readonly type: "json" | "text" | "binary";
-  /** Set if the value has more than 4 KiB. Then `value` is its beginning, as text or bytes. */
+  /** Set if the value has more than 4 KiB. Then reading `value` throws. */
   readonly wholeBytes?: number | undefined;
+  /** The beginning of such a value, as text or bytes. */
+  readonly preview?: string | Uint8Array | undefined;
   /** The time until a delayed job is due. */
   readonly dueInMs?: number | undefined;
   /** The time until the claim of a claimed job ends. A Redis client's claim has no deadline. */

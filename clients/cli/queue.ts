@@ -4,9 +4,11 @@ import type { Queue } from "../calls/queue.ts";
 import type { ListedSchedule } from "../calls/schedules/schedule-types.ts";
 import { JOB_STATES, type JobState, type ListedGroup } from "../contract/queue-contract.ts";
 import { toBase64 } from "../encoding/bytes.ts";
-import { shownJson } from "../encoding/escapes.ts";
+import { shown, shownJson } from "../encoding/escapes.ts";
+import { afterKey } from "../encoding/key.ts";
+import type { GroupOptions, QueueLimits } from "../options.ts";
 import { UsageError, type Values, wholeNumber } from "./arguments.ts";
-import { type Context, checkedJson, EXIT } from "./context.ts";
+import { type Context, checkedJson, complain, EXIT } from "./context.ts";
 import { storedMs } from "./durations.ts";
 import { jsonKey, jsonLine, tableOf } from "./format.ts";
 import { write } from "./output.ts";
@@ -46,11 +48,36 @@ export async function queue(
   if (name === undefined && misplaced !== undefined)
     throw new UsageError(`--${misplaced} needs the name of a queue`);
   checkOptions(argument, values);
+  if (name !== undefined && (values.pause || values.resume) && !(await exists(context, name))) {
+    const message = `there is no queue ${shown(name)}; \`raft-kv queue\` lists all`;
+    await complain(context, { code: "NOT_FOUND", message, outcome: "not_applied" });
+    return EXIT.absent;
+  }
   const text = await (name === undefined
     ? allQueues(context)
     : oneQueue(context, name, argument, values));
   await write(context.io.stdout, text);
   return EXIT.ok;
+}
+
+/** A pause would create a misspelled queue, and leave the right one running. */
+async function exists({ client, signal }: Context, name: string): Promise<boolean> {
+  return (await client.admin.countCollections({ start: name, end: afterKey(name), signal })) > 0;
+}
+
+/** New limits replace all, but jobs that run out of order are too harmful for a side effect. */
+async function replaceLimits(jobs: Queue, json: string, options: GroupOptions): Promise<void> {
+  const wanted: QueueLimits = JSON.parse(checkedJson(json, LIKE_LIMITS));
+  const isNamed = Object.keys(wanted ?? {}).length > 0;
+  const now = isNamed ? await jobs.limits(options) : {};
+  const advice = (json: string) =>
+    new UsageError(
+      `these limits would end the order of jobs; add ${json} to keep it, or the same with false`,
+    );
+  if (now.ordered && wanted.ordered === undefined) throw advice('"ordered":true');
+  if (now.eachGroup?.ordered && wanted.eachGroup?.ordered === undefined)
+    throw advice('"eachGroup":{"ordered":true}');
+  await jobs.setLimits(wanted, options);
 }
 
 function checkOptions(argument: string | undefined, values: Values): void {
@@ -104,8 +131,7 @@ async function oneQueue(
   if (values.limits && argument === undefined)
     return linesOf([jsonLine(await jobs.limits(options))]);
   if (values.limits || values.pause || values.resume) {
-    if (argument !== undefined && values.limits)
-      await jobs.setLimits(JSON.parse(checkedJson(argument, LIKE_LIMITS)), options);
+    if (argument !== undefined && values.limits) await replaceLimits(jobs, argument, options);
     else if (values.resume) await jobs.resume(options);
     else if (argument === undefined) await jobs.pause(options);
     else await jobs.pause({ ...options, forMs: storedMs("pause", argument) });
@@ -126,7 +152,8 @@ async function changeOrCount(
     return {
       cancelled: await jobs.cancel(group === undefined ? { ids, signal } : { group, signal }),
     };
-  if (values.redrive) return { moved: await jobs.redrive({ ids: values.id, signal }) };
+  if (values.redrive)
+    return { moved: await jobs.redrive(values.id === undefined ? { signal } : { ids, signal }) };
   if (values.empty) return { deleted: await jobs.empty({ signal }) };
   if (values.unschedule !== undefined)
     return { ended: Number(await jobs.unschedule(values.unschedule, { signal })) };
@@ -167,22 +194,27 @@ function schedulesText(schedules: readonly ListedSchedule[], isJson: boolean): s
 }
 
 /** The option `json: "text"` has replaced a JSON value with its text. */
-function jsonJob({ value, ...job }: ListedJob<unknown>): string {
-  const plain = value instanceof Uint8Array ? toBase64(value) : String(value);
-  const json = job.type === "json" ? shownJson(plain) : jsonLine(plain);
-  return `${jsonLine(job).slice(0, -1)},"value":${json}}`;
+function jsonJob(job: ListedJob<unknown>): string {
+  const plainOf = (value: unknown) =>
+    value instanceof Uint8Array ? toBase64(value) : String(value);
+  if (job.preview !== undefined) return jsonLine({ ...job, preview: plainOf(job.preview) });
+  const { value, ...rest } = job;
+  const json = job.type === "json" ? shownJson(plainOf(value)) : jsonLine(plainOf(value));
+  return `${jsonLine(rest).slice(0, -1)},"value":${json}}`;
 }
 
 function jobsTable(jobs: readonly ListedJob<unknown>[], state: JobState): string {
   const timeHeads = TIME_HEADS[state];
   const groupHeads = jobs.some(({ group }) => group !== undefined) ? ["GROUP"] : [];
-  const rows = jobs.map(({ id, group = "-", deliveries, dueInMs, expiresInMs, failure, value }) => [
-    id,
-    ...groupHeads.map(() => group),
-    state === "dead" ? (failure?.deliveries ?? "-") : deliveries,
-    ...timeHeads.map(() => timeText(dueInMs ?? expiresInMs)),
-    failure?.error || "-",
-    valueText(value),
+  const rows = jobs.map((job) => [
+    job.id,
+    ...groupHeads.map(() => job.group ?? "-"),
+    state === "dead" ? (job.failure?.deliveries ?? "-") : job.deliveries,
+    ...timeHeads.map(() => timeText(job.dueInMs ?? job.expiresInMs)),
+    job.failure?.error || "-",
+    job.preview === undefined
+      ? valueText(job.value)
+      : `(the beginning of ${job.wholeBytes} bytes) ${valueText(job.preview)}`,
   ]);
   return tableOf([["ID", ...groupHeads, "DELIVERIES", ...timeHeads, "ERROR", "VALUE"], ...rows]);
 }

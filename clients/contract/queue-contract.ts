@@ -124,8 +124,22 @@ const countFields = {
 export interface QueueCounts extends Infer<typeof countFields> {}
 export const queueCountsSchema = object(countFields);
 
+export const NOT_SECONDS = "looks like seconds since 1970; multiply it by 1000";
+
+/**
+ * As seconds, these are the years 2001 to 5138, and as milliseconds they end in 1973. A smaller
+ * number is in the past either way.
+ */
+export function isInSeconds(dateMs: number): boolean {
+  return dateMs >= 1e9 && dateMs < 1e11;
+}
+
 /** A longer error of a job is cut. */
 export const JOB_ERROR_BYTES_MAX = 1_024;
+
+/** The calls at `/v1/jobs/{name}/…`. */
+export const JOB_ACTIONS: readonly string[] =
+  "cancel groups held limits list pause promote ready redrive release resume".split(" ");
 
 export const JOB_STATES = ["waiting", "delayed", "claimed", "dead"] as const;
 export type JobState = (typeof JOB_STATES)[number];
@@ -143,8 +157,11 @@ const jobListFields = {
       id: text,
       value: anything,
       type: oneOf("json", "text", "binary"),
-      /** The size of a value of which `value` is only the beginning. */
+      /** The size of a value that is too large for a list. Then `value` is null. */
       wholeBytes: optional(whole),
+      /** The beginning of such a value. */
+      preview: optional(text),
+      previewType: optional(oneOf("text", "binary")),
       deliveries: whole,
       group: optional(text),
       /** The time until a delayed job is due. */

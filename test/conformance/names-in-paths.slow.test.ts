@@ -9,7 +9,7 @@ import { type MemoryKv, openKv } from "../../server/node/embed/memory/memory.ts"
 type Fetch = NonNullable<KvClientOptions["fetch"]>;
 
 const ACTIONS = ROUTES.flatMap(
-  ({ path }) => /^\/v1\/(?:locks|queues)\/:name(\/\w+)$/u.exec(path)?.[1] ?? [],
+  ({ path }) => /^\/v1\/(?:locks|queues|jobs)\/:name(\/\w+)$/u.exec(path)?.[1] ?? [],
 );
 const WITH_SLASHES = [
   "crawl/https://example.com/",

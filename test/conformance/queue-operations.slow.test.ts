@@ -155,7 +155,8 @@ test("the lists of jobs agree with the counts, and cut large values", async () =
   await queue.add("delayed", { delay: "1h" });
   await queue.add("é".repeat(5_000));
   await kv.advance(1_000);
-  const valuesOf = async (state: JobState) => (await queue.list(state)).map(({ value }) => value);
+  const valuesOf = async (state: JobState) =>
+    (await queue.list(state)).map((job) => job.preview ?? job.value);
   assert.deepEqual(await valuesOf("waiting"), [`"${"é".repeat(2_047)}`, "overdue"]);
   assert.deepEqual(await valuesOf("delayed"), ["delayed"]);
   assert.deepEqual(await valuesOf("claimed"), ["claimed", "without receipt"]);

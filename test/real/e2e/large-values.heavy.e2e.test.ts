@@ -147,8 +147,8 @@ test("a large job can fail, becomes a dead letter, and is listed", async () => {
   const failed = await post(`/v1/jobs/jobs/release?receipt=${receipt}&error=no&maxDeliveries=1`);
   assert.equal(failed.status, 200, failed.body);
   const listed = await ask(cluster, follower, "/v1/jobs/jobs/list?state=dead");
-  const [{ value, failure }] = JSON.parse(listed.body).jobs;
-  assert.ok(`{"text":"${TEXT.slice(100)}`.startsWith(value), "the beginning is shown as text");
+  const [{ preview, failure }] = JSON.parse(listed.body).jobs;
+  assert.ok(`{"text":"${TEXT.slice(100)}`.startsWith(preview), "the beginning is shown as text");
   assert.equal(failure.error, "no");
   await redis.flushall();
 });

@@ -76,6 +76,7 @@ function failureFacts(id: string, { firstId, time }: JobFailure): ComponentChild
   ];
 }
 
-function bodyText({ type, value }: Job): string {
+function bodyText(job: Job): string {
+  const { previewType: type = job.type, preview: value = job.value } = job;
   return type === "binary" ? shown(atob(String(value))) : String(value);
 }

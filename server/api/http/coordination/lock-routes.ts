@@ -33,6 +33,7 @@ import {
 } from "../response/answer.ts";
 import { errorResponse, writeFailedResponse } from "../response/error-response.ts";
 import { badKey } from "../response/refusal.ts";
+import { pathOf } from "../routing/path-pattern.ts";
 import { Resource } from "../routing/resource.ts";
 import type { RouteCall } from "../routing/route.ts";
 import { lockHeld, lockWanted } from "./bodies.ts";
@@ -43,6 +44,8 @@ const SAME_TTL = 0;
 const TAKEN = "Another owner holds the lock. Use waitMs to wait for it.";
 const IN_LINE = "With `detach`: another owner holds the lock, and this one has a place.";
 const NO_WAIT = "A call in a batch cannot wait. Use detach, or send the call alone.";
+const LAST_SLASH =
+  "With its last slash, this path names another lock. Leave the slash out; for such a name, write it as %2F.";
 const NOT_FREED = "The lock did not become free before the timeout.";
 
 type Acquire = Extract<Coordination, { readonly kind: "lock-acquire" }>;
@@ -136,6 +139,7 @@ lockRoutes.addAccelerated(
   async (call) => {
     const { gateway, param: name } = call;
     const { detach, ...body } = call.body;
+    if (pathOf(call.request.target).endsWith("/")) return errorResponse("BAD_REQUEST", LAST_SLASH);
     if (call.request.batch !== undefined && body.waitMs > 0 && !detach)
       return errorResponse("SEND_ALONE", NO_WAIT);
     const owner = bytesOf(body.owner);

@@ -8,6 +8,7 @@ import {
   keyToJsonFields,
   nameOf,
   textOfId,
+  type ValueType,
   valueToJsonFields,
   ZERO_ID,
 } from "../../../kv/index.ts";
@@ -76,7 +77,7 @@ queueListRoutes.add(
     answers: [
       json(
         described(jobListSchema, "Jobs of one state."),
-        "Repeat the call with the cursor while there are more. Large values are cut to 4 KiB.",
+        "Repeat the call with the cursor while there are more. A job over 4 KiB has only a `preview`.",
       ),
     ],
     errors: ["BAD_KEY", "WRONG_TYPE", ...READING_KEYS],
@@ -153,12 +154,22 @@ function jobJson(id: ByteString, entry: ByteString, figures: object): string {
   const found = valueIn(job, SHOWN_VALUE_BYTES);
   const beginning = found instanceof Map ? beginningOf(found, SHOWN_VALUE_BYTES) : found;
   const { value, type, wholeLength = value.length } = beginning;
-  const isCut = wholeLength > SHOWN_VALUE_BYTES;
-  const shown = valueToJsonFields({
-    value: cutText(value, SHOWN_VALUE_BYTES),
-    type: isCut && type === "json" ? "text" : type,
-  });
-  const cut = isCut ? `,"wholeBytes":${wholeLength}` : "";
+  const shown =
+    wholeLength > SHOWN_VALUE_BYTES
+      ? previewJson({ value, type }, wholeLength)
+      : valueToJsonFields({ value, type });
   const numbers = JSON.stringify(figures).slice(1, -1);
-  return `{"id":"${textOfId(id)}",${shown}${cut},${numbers}${members}}`;
+  return `{"id":"${textOfId(id)}",${shown},${numbers}${members}}`;
+}
+
+/** A client of release 2.0.0 refuses a page in which a job has no `value` at all. */
+function previewJson(
+  { value, type }: { readonly value: ByteString; readonly type: ValueType },
+  wholeBytes: number,
+): string {
+  const beginning = cutText(value, SHOWN_VALUE_BYTES);
+  const fields = valueToJsonFields({ value: beginning, type: type === "json" ? "text" : type });
+  const { value: preview, type: previewType } = JSON.parse(`{${fields}}`);
+  const job = { value: null, type: "json", preview, previewType, wholeBytes };
+  return JSON.stringify(job).slice(1, -1);
 }

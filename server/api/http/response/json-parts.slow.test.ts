@@ -131,7 +131,7 @@ test("a list of jobs shows the beginning and the length of such fields", async (
   await talker.command("XADD", "q", "1-1", ...FIELDS.flat().map(bytesOf));
   const [job] = JSON.parse(await text("jobs/q/list?state=waiting")).jobs;
   assert.equal(job.wholeBytes, Buffer.byteLength(OBJECT));
-  assert.ok(job.value.length > 3_000 && OBJECT.startsWith(job.value));
+  assert.ok(job.preview.length > 3_000 && OBJECT.startsWith(job.preview));
 });
 
 test("a job of a Redis client is JSON at any depth, if it is valid", async () => {

@@ -1,4 +1,5 @@
 /** Converts the fields of the operations on jobs. */
+import { isInSeconds, NOT_SECONDS } from "../../../../clients/contract/queue-contract.ts";
 import { LIMITS } from "../../../../clients/contract.ts";
 import { type Operation, rangeOf, textOf, withLane } from "../../../kv/index.ts";
 import { entryOf, receiptFrom } from "../queues/jobs.ts";
@@ -40,8 +41,11 @@ function dueFrom(fields: Fields): { readonly delayMs: number; readonly atMs: num
       return { ...AT_ONCE, delayMs: fields.time("delay", 0, LIMITS.ttlMsMax) };
     case "delayMs":
       return { ...AT_ONCE, delayMs: fields.whole("delayMs", 0, LIMITS.ttlMsMax) };
-    case "atMs":
-      return { ...AT_ONCE, atMs: fields.whole("atMs", 0, DATE_MS_MAX) };
+    case "atMs": {
+      const atMs = fields.whole("atMs", 0, DATE_MS_MAX);
+      if (isInSeconds(atMs)) fields.refuse(`Its atMs ${NOT_SECONDS}.`);
+      return { ...AT_ONCE, atMs };
+    }
     case "at": {
       const { data } = dateText.safeParse(fields.text("at"));
       if (data !== undefined) return { ...AT_ONCE, atMs: dateMs(data) };
