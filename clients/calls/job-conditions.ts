@@ -1,29 +1,36 @@
 /**
  * Decides what a failed condition means for a job whose handler has named no `else()`.
  *
- * Invariant: the job is skipped only if `ifAbsent` or `ifExists` fails. Equality with the revision
- * 0 is no such condition, since a handler passes 0 for a key that it has read as absent.
+ * Invariant: the job is a duplicate only if nothing but `ifAbsent` or `ifExists` fails, and has
+ * failed in the previous run, too. A single failure may come from a read that has become stale.
  */
+import { fromBase64, joined } from "../encoding/bytes.ts";
+import { keyBytes } from "../encoding/key.ts";
 import { RefusedError, UnrecoverableError } from "../errors.ts";
+import type { Range } from "../options.ts";
 import type { FailedCommit, FailedCondition, JobCondition } from "./transaction.ts";
 
 /**
- * - `skips`: the handler has said that the job is done if the condition fails.
+ * - `existence`: the job is done if the condition keeps failing.
  * - `stale`: the handler has read something that has changed since, so another run may succeed.
  * - `value`: the handler has not said what a failure means.
  */
-type Kind = "skips" | "stale" | "value";
+type Kind = "existence" | "stale" | "value";
+
+/** Returns whether a key of these ranges was written after the revision. */
+type HasChanged = (ranges: readonly Range[], revision: number) => Promise<boolean>;
 
 const ADVICE = "call txn.else() if the job is done in that case";
 const SUBJECT_CHARACTERS_MAX = 200;
 
 function kindOf({ target, isOfItem }: JobCondition): Kind {
   if (target === "value") return "value";
-  return target === "exists" && !isOfItem ? "skips" : "stale";
+  return target === "exists" && !isOfItem ? "existence" : "stale";
 }
 
-export function skipsJob(condition: JobCondition): boolean {
-  return kindOf(condition) === "skips";
+function rangeOfKey({ key = "", keyEncoding }: JobCondition): Range {
+  const start = (keyEncoding && fromBase64(key)) ?? keyBytes(key);
+  return { start, end: joined([start, Uint8Array.of(0)]) };
 }
 
 function subjectOf({ key, prefix, start }: JobCondition): string {
@@ -48,21 +55,29 @@ export class FailedConditions {
   /** What the latest failed conditions concern. */
   subject = "";
 
-  /** Throws if the job is a dead letter. */
-  judge({ conditions, failed, revision }: FailedCommit): "skip" | "run again" {
-    const ofKind = (kind: Kind) => failed.filter((one) => kindOf(one) === kind);
-    const values = ofKind("value");
-    const changed = ofKind("stale");
-    // These have failed before, and cannot come from a fresh read.
-    const repeated = changed.filter(
-      (one) => this.#previous.has(one.json) && !hasRecurred(one, this.#previousRevision),
-    );
+  /** Rejects if the job is a dead letter. */
+  async judge(commit: FailedCommit, hasChanged: HasChanged): Promise<"duplicate" | "run again"> {
+    const { conditions, failed, revision } = commit;
+    const previous = this.#previous;
+    const sinceRevision = this.#previousRevision;
+    this.#previous = new Set(failed.map(({ json }) => json));
     this.#previousRevision = revision;
-    this.#previous = new Set(changed.map(({ json }) => json));
-    this.subject = subjectsOf(changed.length > 0 ? changed : conditions);
-    const isStuck = values.length > 0 || repeated.length > 0;
-    if (failed.some(skipsJob) && (isStuck || changed.length === 0)) return "skip";
-    if (!isStuck) return "run again";
+    this.subject = subjectsOf(failed.length > 0 ? failed : conditions);
+    // Such a condition cannot come from a fresh read.
+    const isRepeated = (one: FailedCondition) =>
+      previous.has(one.json) && !hasRecurred(one, sinceRevision);
+    const ofKind = (kind: Kind) => failed.filter((one) => kindOf(one) === kind);
+    const existences = ofKind("existence");
+    if (failed.length === 0 || !existences.every(isRepeated)) return "run again";
+    if (existences.length === failed.length) {
+      // The answer cannot tell whether an absent key has existed between the two runs.
+      const absent = existences.filter(({ value }) => value === true).map(rangeOfKey);
+      const hasExisted = absent.length > 0 && (await hasChanged(absent, sinceRevision));
+      return hasExisted ? "run again" : "duplicate";
+    }
+    const values = ofKind("value");
+    const repeated = ofKind("stale").filter(isRepeated);
+    if (values.length === 0 && repeated.length === 0) return "run again";
     const what =
       values.length > 0
         ? `a condition on the value of ${subjectsOf(values)} has failed`

@@ -71,6 +71,10 @@ export class Operation {
     this.#deadline += moreMs;
   }
 
+  get timeoutMs(): number {
+    return this.#timeoutMs;
+  }
+
   get deadlineMs(): number {
     return this.#deadline;
   }

@@ -95,10 +95,11 @@ test("A failed ifAbsent or a named else ends a job without a warning", async (t)
     (txn) => txn.ifAbsent("items/a").put("k", "v"),
     (txn) => txn.ifAbsent("items/a").ifItem(items, "a", item).put("k", "v"),
     (txn) => txn.ifAbsent("items/a").ifItem(items, "b", undefined).put("k", "v"),
-    (txn) => txn.ifItem(items, "a", undefined).put("k", "v").else(),
   ];
   for (const handler of handlers)
-    assert.deepEqual(await workOnce(kv, handler), { ...DONE, runs: 1 }, String(handler));
+    assert.deepEqual(await workOnce(kv, handler), { ...DONE, runs: 2 }, String(handler));
+  const withElse = (txn: Transaction) => txn.ifRevision("items/a", 0).put("k", "v").else();
+  assert.deepEqual(await workOnce(kv, withElse), { ...DONE, runs: 1 });
   assert.deepEqual([await kv.get("k"), warnings], [undefined, []]);
 });
 

@@ -12,6 +12,7 @@ import {
   type LeaseOptions,
   SKIP,
   TimeoutError,
+  type Transaction,
   type WatchEvent,
 } from "../../clients/index.ts";
 import { openKv } from "../../server/node/embed/memory/memory.ts";
@@ -305,6 +306,26 @@ test("a job and its data: an order that is placed twice is billed once", async (
   await kv.advance(60_000);
   const values = ["order/17", "revenue"].map(async (key) => (await kv.get(key))?.value);
   assert.deepEqual(await Promise.all(values), ["billed", "25"]);
+  await kv.close();
+});
+
+test("parts: each keeps its own writes and conditions, and the merge starts once", async () => {
+  const kv = openKv(":memory:");
+  const orders = kv.collection<number>("orders");
+  const count = async (txn: Transaction, part: number): Promise<void> => {
+    const order = await orders.get("7");
+    txn.ifItem(orders, "7", order).putItem(orders, "7", (order?.value ?? 0) + 1);
+    txn.add("revenue", part).enqueue("mails", part);
+  };
+  const own = "await count(txn, value.part).then(() => finish(txn, value, value.part))";
+  const program = programWith("function split(").replace(/finish\(txn, value, await .*\)\)/u, own);
+  await evaluate(program, { kv, count }, 'split("7", 5)');
+  await kv.advance(MINUTE_MS);
+  assert.deepEqual(await jobsOf(kv, "merges"), [{ id: "7" }]);
+  const counts = [await kv.count("results/"), (await jobsOf(kv, "mails")).length];
+  assert.deepEqual([...counts, (await orders.get("7"))?.value], [5, 5, 5]);
+  assert.deepEqual([await kv.counter("revenue").get(), await kv.count("left/")], [10, 0]);
+  assert.equal((await kv.elements("checks"))?.length, 0);
   await kv.close();
 });
 
