@@ -49,6 +49,14 @@ describe("a transaction", () => {
     );
   });
 
+  test("that is built in steps can fail, also by its type", async () => {
+    const txn = kv.txn().enqueue("q", 1);
+    txn.ifExists("absent");
+    // @ts-expect-error The type of the variable does not know the condition.
+    const succeeded: true = (await txn.commit()).succeeded;
+    assert.equal(succeeded, false);
+  });
+
   test("that is refused writes neither the record nor the job", async () => {
     await kv.put("text", "a");
     const noQueue = kv.txn().put("order", "new").enqueue("q", 1).enqueue("text", 2);
