@@ -15,6 +15,11 @@ export interface ClientClock {
    * job was cancelled. Calls `run` after each write, until the returned function is called.
    */
   readonly onWrite?: (run: () => void) => () => void;
+  /**
+   * Only the store in memory has this. Like `after`, but the time does not reach this timer before
+   * the program has had some real time, in which a handler can finish its real work.
+   */
+  readonly afterWork?: (delayMs: number, run: () => void) => () => void;
   /** Returns milliseconds that never decrease. Their origin has no meaning. */
   now(): number;
   /**

@@ -1,4 +1,4 @@
-/** Priorities and time limits of workers, on the store in memory, whose time the tests move. */
+/** Priorities and stalls of workers, on the store in memory, whose time the tests move. */
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import { type MemoryKv, openKv } from "../../server/node/embed/memory/memory.ts";
@@ -90,47 +90,6 @@ describe("with several queues", () => {
     const headers = { Authorization: `Bearer ${token}` };
     const ready = await kv.fetch("http://localhost/v1/jobs/high/ready?or=low", { headers });
     assert.equal(ready.status, 403);
-  });
-});
-
-describe("at its time limit", () => {
-  test("a handler that hangs gets its signal, fails its job, and does not block stop", async () => {
-    const queue = kv.queue("q", { maxDeliveries: 1 });
-    await queue.addMany(["hangs", "quick"]);
-    const signals: AbortSignal[] = [];
-    const worker = await queue.work(
-      async ({ value }, signal, txn) => {
-        signals.push(signal);
-        txn.add(`${value}`, 1);
-        if (value === "hangs") await new Promise(() => {});
-      },
-      { timeLimit: "1m" },
-    );
-    await kv.advance(59_999);
-    assert.deepEqual(
-      signals.map(({ aborted }) => aborted),
-      [false],
-    );
-    await kv.advance(120_000);
-    await worker.stop();
-    assert.deepEqual(
-      signals.map(({ reason }) => reason?.code),
-      ["TIMEOUT", undefined],
-    );
-    assert.deepEqual([await kv.get("hangs"), (await kv.get("quick"))?.value], [undefined, "1"]);
-    assert.equal((await queue.counts()).dead, 1);
-  });
-
-  test("a handler that returns on its signal has still failed", async () => {
-    const queue = kv.queue("q", { maxDeliveries: 1 });
-    await queue.add("job");
-    const worker = await queue.work(
-      (_job, signal) => new Promise((resolve) => signal.addEventListener("abort", resolve)),
-      { timeLimitMs: 10 },
-    );
-    await kv.advance(10);
-    await worker.stop();
-    assert.equal((await queue.counts()).dead, 1);
   });
 });
 

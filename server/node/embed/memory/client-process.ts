@@ -3,6 +3,7 @@
  * Afterwards, due timers run before received answers, as in Node.js.
  */
 import type { ClientClock } from "../../../../clients/index.ts";
+import type { Timer } from "../../../../raft/index.ts";
 import type { IdleWorkers } from "./idle-workers.ts";
 import type { MovedClock } from "./moved-clock.ts";
 
@@ -17,18 +18,21 @@ export class ClientProcess {
       untilJob: (queues, signal) => this.receive(idle.untilJob(queues, signal)),
       onWrite: (run) => idle.onWrite(() => this.#whenRunning(run)),
       now: () => clock.now(),
-      after: (delayMs, run) => {
-        let isCancelled = false;
-        const timer = clock.after(delayMs, () => {
-          this.#whenRunning(() => {
-            if (!isCancelled) run();
-          });
-        });
-        return () => {
-          isCancelled = true;
-          timer.cancel();
-        };
-      },
+      after: (delayMs, run) => this.#timer((ring) => clock.after(delayMs, ring), run),
+      afterWork: (delayMs, run) => this.#timer((ring) => clock.afterWork(delayMs, ring), run),
+    };
+  }
+
+  #timer(set: (ring: () => void) => Timer, run: () => void): () => void {
+    let isCancelled = false;
+    const timer = set(() => {
+      this.#whenRunning(() => {
+        if (!isCancelled) run();
+      });
+    });
+    return () => {
+      isCancelled = true;
+      timer.cancel();
     };
   }
 

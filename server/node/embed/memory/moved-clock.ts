@@ -7,8 +7,13 @@ import type { Clock, Timer } from "../../../../raft/index.ts";
 
 interface Alarm {
   readonly atMs: number;
+  /** The real time before which the clock must not reach the alarm. */
+  readonly notBeforeMs: number;
   readonly run: () => void;
 }
+
+/** The real time that `afterWork` leaves to a program. */
+const WORK_MS = 3_000;
 
 /** After this many passes of the event loop without new work, everything has settled. */
 const QUIET_PASSES = 3;
@@ -16,6 +21,16 @@ const QUIET_PASSES = 3;
 /** Fake timers replace `setImmediate`, even before this module loads, but not this equivalent. */
 function nextPass(): Promise<void> {
   return scheduler.yield();
+}
+
+/** Fake timers replace the usual clocks, but not this one. */
+function realMs(): number {
+  return process.uptime() * 1_000;
+}
+
+/** Fake timers may replace every timer, so this blocks the thread for a millisecond instead. */
+export function restBriefly(): void {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1);
 }
 
 export class MovedClock implements Clock {
@@ -34,8 +49,26 @@ export class MovedClock implements Clock {
   }
 
   after(delayMs: number, run: () => void): Timer {
+    return this.#set(delayMs, run, 0);
+  }
+
+  /** See `ClientClock.afterWork`. */
+  afterWork(delayMs: number, run: () => void): Timer {
+    return this.#set(delayMs, run, realMs() + WORK_MS);
+  }
+
+  /** Returns whether a timer of `afterWork` still keeps the clock from moving to that time. */
+  awaitsWork(untilMs: number): boolean {
+    const nowMs = realMs();
+    for (const { atMs, notBeforeMs } of this.#alarms)
+      if (atMs <= untilMs && notBeforeMs > nowMs) return true;
+    return false;
+  }
+
+  #set(delayMs: number, run: () => void, notBeforeMs: number): Timer {
     this.#asked += 1;
-    const alarm = { atMs: this.#nowMs + delayMs, run: () => this.#ring(alarm) && run() };
+    const atMs = this.#nowMs + delayMs;
+    const alarm = { atMs, notBeforeMs, run: () => this.#ring(alarm) && run() };
     this.#alarms.add(alarm);
     if (delayMs <= 0) void nextPass().then(alarm.run);
     return { cancel: () => this.#alarms.delete(alarm) };
