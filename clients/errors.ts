@@ -133,15 +133,22 @@ export class InvalidArgumentError extends KvClientError {
   }
 }
 
-/** A schedule has given up a date, after `giveUpAfter`. `cause` is the date's last error. */
+/**
+ * Dates of a schedule get no job: they were late, and have merged into an earlier one, or the
+ * schedule has given up a date after `giveUpAfter`. Then `cause` is that date's last error.
+ */
 export class MissedDateError extends KvClientError {
   override readonly name = "MissedDateError";
   readonly code = "MISSED_DATE";
+  /** The first date without a job. */
   readonly date: Date;
+  /** The later dates up to and including this time have no job either. */
+  readonly until: Date;
 
-  constructor(message: string, date: Date, cause: unknown) {
+  constructor(message: string, date: Date, cause: unknown, until = date) {
     super(message, { outcome: "not_applied", cause });
     this.date = date;
+    this.until = until;
   }
 }
 

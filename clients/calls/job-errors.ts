@@ -1,5 +1,6 @@
 /** Turns what a job's handler throws into text, for the job's failure and for the console. */
 import { JOB_ERROR_BYTES_MAX } from "../contract/queue-contract.ts";
+import { shown } from "../encoding/escapes.ts";
 import { warn } from "../encoding/warnings.ts";
 import type { ClusterCaller } from "../transport/caller.ts";
 
@@ -78,7 +79,7 @@ export function printError(caller: ClusterCaller, subject: string, error: unknow
   const printed = isRecent ? last : { sinceMs: nowMs, count: 0 };
   printedBy.set(caller, printed);
   printed.count += 1;
-  if (printed.count <= PRINTED_MAX) warn(`${subject}: ${errorText(error)}`);
+  if (printed.count <= PRINTED_MAX) warn(shown(`${subject}: ${errorText(error)}`));
   else if (printed.count === PRINTED_MAX + 1)
     warn("further errors of workers are not shown for up to a minute; onError gets all of them");
 }

@@ -78,6 +78,27 @@ test("Dates that are over a minute late merge into one job, and the others do no
   assert.deepEqual(await jobsAfter(1_000), []);
   await Promise.all([start({ every: "20s" }), start({ every: "20s" })]);
   assert.deepEqual(await jobsAfter(20), [20, 940, 960, 980, 1_000, 1_020]);
+  const missed = errors.splice(0).map((error) => {
+    assert.ok(error instanceof MissedDateError);
+    return [error.date, error.until].map((date) => Math.floor((Number(date) - beganMs) / 1_000));
+  });
+  assert.deepEqual(missed, [[40, 939]]);
+});
+
+test("A single late date gets its job, and is not reported", async () => {
+  await (await start({ every: "1h" })).stop();
+  await kv.advance(7_000_000);
+  await start({ every: "1h" });
+  assert.deepEqual(await jobsAfter(0), [3_600]);
+});
+
+test("A schedule escapes what it prints", async (t) => {
+  const { mock } = t.mock.method(console, "warn", () => {});
+  const job = () => Promise.reject(new Error("a\nb\x1b[2J"));
+  await kv.queue("q").schedule("escapes", job, { every: "10s", giveUpAfter: "2s" });
+  await kv.advance(13_000);
+  const printed = mock.calls.map((call) => /a\\x0Ab\\x1B\[2J/u.test(call.arguments[0]));
+  assert.deepEqual(printed, [true, true]);
 });
 
 for (const days of [-9, 9]) {

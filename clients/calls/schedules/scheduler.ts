@@ -3,12 +3,13 @@
  *
  * - A schedule's key holds a cursor, which never moves back. One transaction compares the cursor,
  *   moves it past a date and adds that date's job, so no date gives two jobs.
- * - The cursor passes a date without a job only for `SKIP`, with a report of `giveUpAfter`, or
- *   together with the job into which that late date merges.
+ * - The cursor passes a date without a job only for `SKIP`, or with a report: after `giveUpAfter`,
+ *   or together with the job into which that late date merges.
  * - Only the leader's clock says that a date has come. The clock of this process times the waits.
  *   The key is read by appending nothing, since a written record has the leader's time.
  */
 import { type Cursor, parseCursor } from "../../contract/schedule-contract.ts";
+import { shown } from "../../encoding/escapes.ts";
 import { inMs } from "../../encoding/request-options.ts";
 import { warn, warnOnce } from "../../encoding/warnings.ts";
 import type { Entry } from "../../entry.ts";
@@ -36,6 +37,9 @@ interface Stored {
   /** The leader's clock. */
   readonly nowMs: number;
 }
+
+/** Makes the report of dates without a job. `verb` says how certain that is. */
+type Missed = (verb: "gives up" | "may have given up") => MissedDateError;
 
 /** Dates that are later than this merge into one job. */
 const LATE_MS = 60_000;
@@ -152,16 +156,18 @@ export class Scheduler {
   ): Promise<Stored | number | undefined> {
     const { caller, name, serializer } = this.#queue;
     const beganMs = caller.clock.now();
-    const after = Math.max(dateMs, stored.nowMs - LATE_MS - 1);
+    const lateMs = stored.nowMs - LATE_MS - 1;
     let isSent = false;
     try {
       const job = await this.#jobAt(dateMs, signal);
-      const txn = this.#txn();
-      if (job !== SKIP) txn.enqueue(name, job, { serializer, group: this.#group });
       // Without a job, the late dates have nothing to merge into.
-      const moving = this.#move(stored, job === SKIP ? dateMs : after, txn);
+      const after = job === SKIP ? dateMs : Math.max(dateMs, lateMs);
+      const missed = this.#merged(dateMs, after);
+      const txn = missed === undefined ? this.#txn() : this.#txnInSession();
+      if (job !== SKIP) txn.enqueue(name, job, { serializer, group: this.#group });
+      const moving = this.#move(stored, after, txn);
       isSent = true;
-      return await moving;
+      return await (missed === undefined ? moving : this.#reporting(moving, missed));
     } catch (error) {
       // An outage is not the fault of this date, and its end must be noticed soon.
       if (signal.aborted || (isSent && !(error instanceof RefusedError))) throw error;
@@ -182,27 +188,39 @@ export class Scheduler {
     return Math.min(this.#failed.pauseMs, Math.max(PAUSE_MS, spareMs), leftMs);
   }
 
-  /**
-   * Reports the date unless another process has passed it. The write belongs to the session, since
-   * a repetition without one would take its own first attempt for that other process.
-   */
   async #giveUp(stored: Stored, dateMs: number, cause: unknown): Promise<Stored | undefined> {
     const date = new Date(dateMs);
-    const report = (verb: string): void => {
+    return this.#reporting(this.#move(stored, dateMs, this.#txnInSession()), (verb) => {
       const message = `${this.#key} ${verb} ${date.toISOString()}: ${errorText(cause)}`;
-      void this.#report(new MissedDateError(message, date, cause));
+      return new MissedDateError(message, date, cause);
+    });
+  }
+
+  /** Returns undefined if no further date lies between the date of a job and `untilMs`. */
+  #merged(dateMs: number, untilMs: number): Missed | undefined {
+    const firstMs = untilMs > dateMs ? this.#next(dateMs) : undefined;
+    if (firstMs === undefined || firstMs > untilMs) return undefined;
+    return (verb) => {
+      const first = new Date(firstMs);
+      const until = new Date(untilMs);
+      const dates = `the dates from ${first.toISOString()} until ${until.toISOString()}`;
+      const why = `they are late, and merge into the job of ${new Date(dateMs).toISOString()}`;
+      return new MissedDateError(`${this.#key} ${verb} ${dates}: ${why}`, first, undefined, until);
     };
-    const txn = new Transaction(
-      async (json) => (await this.#queue.caller.write(transactionWrite(json), {})).body,
-      this.#queue.caller,
-    );
+  }
+
+  /** Reports the dates that a move in the session passes, unless another process was first. */
+  async #reporting(
+    moving: Promise<Stored | undefined>,
+    missed: Missed,
+  ): Promise<Stored | undefined> {
     try {
-      const moved = await this.#move(stored, dateMs, txn);
-      if (moved !== undefined) report("gives up");
+      const moved = await moving;
+      if (moved !== undefined) void this.#report(missed("gives up"));
       return moved;
     } catch (error) {
       if (error instanceof KvClientError && error.outcome !== "not_applied")
-        report("may have given up");
+        void this.#report(missed("may have given up"));
       throw error;
     }
   }
@@ -253,6 +271,13 @@ export class Scheduler {
     return new Transaction((json, options) => caller.call(transactionWrite(json), options), caller);
   }
 
+  /** Without a session, a repetition would take its own first attempt for another process. */
+  #txnInSession(): Transaction {
+    const { caller } = this.#queue;
+    const send = async (json: string) => (await caller.write(transactionWrite(json), {})).body;
+    return new Transaction(send, caller);
+  }
+
   #parse(text: string): Cursor {
     const cursor = parseCursor(text);
     if (cursor === undefined) throw this.#error("the key holds something other than a schedule");
@@ -274,7 +299,8 @@ export class Scheduler {
   #warn(error: unknown): void {
     // A transient error must not hide a later one that lasts.
     const code = error instanceof KvClientError ? ` with ${error.code}` : "";
-    if (error instanceof MissedDateError) warn(error.message);
-    else warnOnce(`${this.#key} has failed${code}, and tries again`, errorText(error));
+    if (error instanceof MissedDateError) warn(shown(error.message));
+    else
+      warnOnce(`${shown(this.#key)} has failed${code}, and tries again`, shown(errorText(error)));
   }
 }
