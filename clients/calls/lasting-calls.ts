@@ -38,7 +38,7 @@ function refusalIn(error: unknown): string | undefined {
   return refusal instanceof RefusedError ? refusal.code : undefined;
 }
 
-export class LastingCall {
+class LastingCall {
   /** For a read that belongs to the call. */
   readonly options: CallOptions;
   readonly #caller: ClusterCaller;
