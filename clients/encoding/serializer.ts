@@ -8,7 +8,7 @@ import type { Serializer } from "../options.ts";
 import { shown } from "./any-value.ts";
 import { differenceOf } from "./difference.ts";
 import { wellFormed } from "./key.ts";
-import { noteRounded, refuseRounded } from "./rounded-numbers.ts";
+import { firstRounded, largeIntegersIn } from "./rounded-numbers.ts";
 
 export const USE_SERIALIZER = "use the option serializer, with superjson or devalue";
 
@@ -27,7 +27,6 @@ export function serialize(
     const read = serializer.parse(text);
     const path = mayChange ? undefined : differenceOf(value, read);
     if (path !== undefined) throw new TypeError(`${path.join(".") || "it"} would change`);
-    refuseRounded(text);
     return wellFormed(text);
   } catch (cause) {
     throw new InvalidArgumentError(`the serializer cannot store the value: ${cause}`, cause);
@@ -41,7 +40,9 @@ export function deserialize(serializer: Serializer, text: string, source: string
     // superjson returns undefined for any JSON that it has not written.
     if (value === undefined && text !== serializer.stringify(undefined))
       throw new TypeError("parse returned undefined");
-    noteRounded(text);
+    const large = largeIntegersIn(text);
+    const rounded = large.length > 0 && firstRounded(large, serializer.stringify(value));
+    if (rounded) throw new RangeError(`parse rounds ${rounded}`);
     return value;
   } catch (cause) {
     const message = `${source}: the serializer cannot parse it: ${cause}`;

@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runInNewContext } from "node:vm";
-import { KvClient } from "../../clients/index.ts";
+import superjson from "superjson";
+import type { KvClient } from "../../clients/index.ts";
 import { openKv } from "../../server/node/embed/memory/memory.ts";
 
 type Write = (kv: KvClient, value: unknown) => Promise<unknown>;
@@ -27,6 +28,14 @@ const WRITES: Readonly<Record<string, Write>> = {
   "queue.addOnce": (kv, value) => kv.queue("q").addOnce("once", value, { ttl: "1m" }),
 };
 
+class Price {
+  readonly currency = "EUR";
+  readonly #cents = 4_900;
+  cents(): number {
+    return this.#cents;
+  }
+}
+
 async function storedText(kv: KvClient, key = "c/k"): Promise<string> {
   return new TextDecoder().decode(await kv.getBytes(key));
 }
@@ -39,9 +48,17 @@ test("Each call refuses each part that JSON would lose, and names its place", as
       return this.#cents;
     }
   }
+  const hidden = new WeakMap<object, number>();
   const parts: readonly unknown[] = [
     new Money(),
     new (class extends Money {})(),
+    new Price(),
+    new (class extends Price {})(),
+    new (class {
+      cents(): unknown {
+        return hidden.get(this);
+      }
+    })(),
     new Set([1]),
     new Map([[1, 2]]),
     Object.assign(new Map([[1, 2]]), { name: "with a field" }),
@@ -93,9 +110,27 @@ test("A Date and an instance of a class stay allowed in puts, and a job refuses 
   const kv = openKv(":memory:");
   class Point {
     readonly x = 1;
+    get double(): number {
+      return this.#times(2);
+    }
+    #times(factor: number): number {
+      return factor * this.x;
+    }
+  }
+  class Shown extends Price {
+    toJSON(): number {
+      return this.cents();
+    }
   }
   const inherited = Object.assign(Object.create({ method: () => 1 }), { own: 1 });
-  const value = [new Date(0), new URL("http://a/"), new Point(), new (class {})(), inherited];
+  const value = [
+    new Date(0),
+    new URL("http://a/"),
+    new Point(),
+    new Shown(),
+    new (class {})(),
+    inherited,
+  ];
   for (const [name, write] of Object.entries(PUTS)) {
     await write(kv, value);
     assert.equal(await storedText(kv), JSON.stringify(value), name);
@@ -117,60 +152,78 @@ test("The calls of an admin refuse a NaN, which would remove a limit as null", a
   }
 });
 
-test("Each call refuses a large number that a read has rounded", async () => {
-  const kv = openKv(":memory:");
-  for (const [at, [name, write]] of Object.entries(WRITES).entries()) {
-    for (const number of [
-      `${at + 10}34567890123456789`,
-      `-${at + 10}6242075399214372653`,
-      `${at + 10}0282366920938463463374607431768211455`,
-      `${at + 10}34567890123456700.25`,
-    ]) {
-      const text = `{"note":"\\"\\\\", "id": ${number},"unread":1}`;
+const ID = 1234567890123456789n;
+
+test("Each call writes the digits of a large integer that a read has returned", async () => {
+  for (const [name, write] of Object.entries(WRITES)) {
+    for (const id of [ID, -106242075399214372653n, 2n ** 128n - 1n, 2n ** 53n + 1n, 10n ** 400n]) {
+      const kv = openKv(":memory:");
+      const text = `{"note":"\\"\\\\ bigint1 ${id}","ids":[${id}],"unread":1}`;
       await kv.put("c/k", text, { type: "json" });
       const changed = { ...Object((await kv.get("c/k"))?.value), unread: 0 };
-      const message = new RegExp(`${number.replace("-", "")}.*json: "text"`, "u");
-      await assert.rejects(write(kv, changed), { ...INVALID, message }, name);
-      assert.equal(await storedText(kv), text);
+      assert.deepEqual(changed.ids, [id]);
+      await write(kv, changed);
+      if (/queue/u.test(name))
+        assert.deepEqual((await kv.queue("q").claim())?.value, changed, name);
+      else assert.equal(await storedText(kv), text.replace(":1}", ":0}"), name);
     }
   }
 });
 
-test("Each kind of read tells the writes what it has rounded", async () => {
+test("Each kind of read returns a bigint for an integer that a number would change", async () => {
   const kv = openKv(":memory:");
+  await kv.put("c/k", `${ID}`, { type: "json" });
+  await kv.txnJson(`{"then":[{"op":"enqueue","key":"q","value":${ID},"type":"json"}]}`);
   const reads: readonly (() => Promise<unknown>)[] = [
-    async () => (await kv.getMany(["k"]))[0]?.value,
+    async () => (await kv.getJson("c/k"))?.value,
+    async () => (await Promise.all([kv.get("c/k"), kv.get("c/k")]))[1]?.value,
+    async () => (await kv.getMany(["c/k"]))[0]?.value,
     async () => (await kv.list()).items[0]?.value,
-    async () => (await kv.txn().get("k").commit()).results[0]?.value,
+    async () => Object((await kv.history("c/k")).versions[0]).value,
+    async () => (await kv.txn().get("c/k").commit()).results[0]?.value,
+    async () => Object(await kv.put("c/k", "", { ifAbsent: true })).current.value,
+    async () => (await kv.collection("c").get("k"))?.value,
+    () => kv.updateJson("c/k", (value) => value),
+    async () => (await kv.queue("q").list("waiting"))[0]?.value,
+    async () => (await kv.queue("q").receive())[0]?.value,
     async () => {
       for await (const event of kv.watch({ snapshot: true })) return Object(event).entries[0].value;
     },
   ];
-  for (const [at, read] of reads.entries()) {
-    await kv.put("k", `${at + 50}34567890123456789`, { type: "json" });
-    await assert.rejects(kv.putJson("copy", await read()), INVALID, String(read));
-  }
+  for (const read of reads) assert.equal(await read(), ID, String(read));
 });
 
-test("A serializer does not write back a large number that it has rounded", async () => {
+test("A number that JavaScript has written stays a number, beside a bigint", async () => {
   const kv = openKv(":memory:");
-  const text = '{"id":8134567890123456789,"n":1}';
-  await kv.put("c/k", text);
-  const items = kv.collection<object>("c", undefined, { serializer: JSON });
-  const update = items.update("k", (value) => ({ ...value, n: 2 }));
-  await assert.rejects(update, { ...INVALID, message: /8134567890123456789/u });
-  assert.equal(await storedText(kv), text);
+  const numbers = [1e18, 2 ** 60, -(2 ** 70), 1_799_150_000_123 * 1e6, 0.1 + 0.2, `${ID}`];
+  const text = `{"__proto__": ${ID}.00,"numbers":${JSON.stringify(numbers)}}`;
+  await kv.put("k", text, { type: "json" });
+  assert.deepEqual(Object.entries(Object((await kv.get("k"))?.value)), [
+    ["__proto__", ID],
+    ["numbers", numbers],
+  ]);
 });
 
-test("An update of a text refuses a rounded number, unless its client reads texts", async () => {
+test("An item whose serializer would round an integer is an error", async () => {
   const kv = openKv(":memory:");
-  await kv.put("k", '{"id":9007199254740993,"n":1}', { type: "json" });
-  const rewrite = kv.update("k", (entry) => JSON.stringify({ ...Object(entry?.value), n: 2 }));
-  await assert.rejects(rewrite, { ...INVALID, message: /9007199254740993/u });
-  const exact = new KvClient({ endpoints: kv.endpoints, fetch: kv.fetch, json: "text" });
-  await exact.update("k", (entry) => String(entry?.value).replace('"n":1', '"n":2'));
-  assert.equal(await storedText(kv, "k"), '{"id":9007199254740993,"n":2}');
-  await exact.close();
+  await kv.put("c/k", `{"id":${ID}}`);
+  const items = kv.collection("c", undefined, { serializer: JSON });
+  await assert.rejects(items.get("k"), { code: "UNEXPECTED_RESPONSE", message: RegExp(`${ID}`) });
+  const serializer = { parse: String, stringify: String };
+  assert.ok(await kv.collection("c", undefined, { serializer }).get("k"));
+});
+
+test("A client that reads texts keeps all digits in an update", async () => {
+  const kv = openKv(":memory:", { client: { json: "text" } });
+  await kv.put("k", '{"a":0.12345678901234567891,"n":1}', { type: "json" });
+  await kv.update("k", (entry) => String(entry?.value).replace('"n":1', '"n":2'));
+  assert.equal(await storedText(kv, "k"), '{"a":0.12345678901234567891,"n":2}');
+});
+
+test("A serializer does not drop private fields", async () => {
+  const kv = openKv(":memory:", { client: { serializer: superjson } });
+  await assert.rejects(kv.queue("q").add({ total: new Price() }), INVALID);
+  await assert.rejects(kv.collection("c").put("k", { total: new Price() }), INVALID);
 });
 
 test("An update may replace a large number, and keep one that no read has rounded", async () => {

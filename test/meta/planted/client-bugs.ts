@@ -130,12 +130,12 @@ export const CLIENT_BUGS: readonly PlantedBug[] = [
   },
   {
     number: 243,
-    title: "an update writes back a large number that its read has rounded",
+    title: "a read returns a large integer with other digits",
     edits: [
       {
         file: "clients/encoding/rounded-numbers.ts",
-        find: "noteRounded(json);",
-        replace: "",
+        find: "const answer = parseExactly(json);",
+        replace: "const answer = JSON.parse(json);",
       },
     ],
     finders: [testFile("test/conformance/json-losses.slow.test.ts")],

@@ -1,0 +1,125 @@
+/**
+ * Keeps the stored fields that a schema does not know through an update, as when an older release
+ * changes an item of a newer one.
+ *
+ * No standard lists the fields of a schema. So a field counts as unknown if the schema's output
+ * lacks it, and if the new value has the same output with it as without it. The second test finds
+ * the fields that a transform reads under another name.
+ */
+import { differenceOf } from "../encoding/difference.ts";
+import { InvalidArgumentError } from "../errors.ts";
+
+type Fields = Record<string, unknown>;
+
+/** A stored field that `holder`, a part of the new value, lacks. */
+interface Missing {
+  readonly holder: Fields;
+  readonly name: string;
+  readonly value: unknown;
+  /** That of the holder. */
+  readonly path: readonly (string | number)[];
+}
+
+export interface ItemUpdate {
+  /** The old value before its schema has run. */
+  readonly stored: unknown;
+  /** Returns a fresh copy of the new value, as it would be stored. */
+  readonly next: () => unknown;
+  /** Runs the schema. A string says why the schema refuses the value. */
+  readonly parse: (value: unknown) => Promise<{ readonly value: unknown } | string>;
+}
+
+/** Returns the new value with the unknown fields, or undefined if there are none. */
+export async function withUnknownFields(update: ItemUpdate): Promise<object | undefined> {
+  const { stored, parse } = update;
+  const next = update.next();
+  // Most updates leave nothing out, and need no further run of the schema.
+  if (missingIn(next, stored, undefined).next().done) return undefined;
+  const before = await parse(stored);
+  const missing = [...missingIn(next, stored, Object(before).value)];
+  const tried = new Set<string>();
+  const kept: Missing[] = [];
+  for (const field of missing) {
+    const { name, path } = field;
+    // One item of a list stands for all.
+    const place = JSON.stringify([...path.filter((part) => typeof part === "string"), name]);
+    if (tried.has(place)) continue;
+    tried.add(place);
+    if (!(await isIgnored(field, next, update))) continue;
+    if (path.length > 0) refuseLoss(field);
+    kept.push(field);
+  }
+  for (const field of kept) insert(field);
+  return kept.length === 0 ? undefined : Object(next);
+}
+
+async function isIgnored(field: Missing, next: unknown, update: ItemUpdate): Promise<boolean> {
+  const first = await update.parse(update.next());
+  insert(field);
+  const withField = await update.parse(next);
+  if (typeof withField === "string") refuseLoss(field);
+  const isSame = agrees(withField, first, await update.parse(update.next()));
+  Reflect.deleteProperty(field.holder, field.name);
+  return isSame;
+}
+
+/** Compares only where two runs of the schema agree, since a default may be random or the time. */
+function agrees(output: unknown, first: unknown, second: unknown): boolean {
+  if (differenceOf(first, second) === undefined) return differenceOf(first, output) === undefined;
+  if (!isRecord(first) && !Array.isArray(first)) return true;
+  return Object.keys({ ...Object(first), ...Object(output) }).every((name) =>
+    agrees(Object(output)[name], Object(first)[name], Object(second)[name]),
+  );
+}
+
+/** Follows only what `next` still has: an object that the update has removed takes its fields. */
+function* missingIn(
+  next: unknown,
+  stored: unknown,
+  output: unknown,
+  path: Missing["path"] = [],
+  above: readonly unknown[] = [],
+): Generator<Missing, void, undefined> {
+  // A serializer may return a cyclic value.
+  if (typeof stored !== "object" || above.includes(stored)) return;
+  const parents = [...above, stored];
+  if (isRecord(stored) && isRecord(next)) {
+    const known: Fields = isRecord(output) ? output : {};
+    for (const [name, value] of Object.entries(stored)) {
+      if (Object.hasOwn(next, name))
+        yield* missingIn(next[name], value, known[name], [...path, name], parents);
+      else if (value !== undefined && !Object.hasOwn(known, name))
+        yield { holder: next, name, value, path };
+    }
+    return;
+  }
+  const items = itemsOf(next);
+  const outputs = itemsOf(output);
+  // Items have no identity, so each stored one may have moved to any place that is left.
+  const some = items.find(isRecord) ?? items[0];
+  for (const [at, item] of itemsOf(stored).entries()) {
+    const successor = isRecord(item) && !isRecord(items[at]) ? some : (items[at] ?? some);
+    yield* missingIn(successor, item, outputs[at], [...path, at], parents);
+  }
+}
+
+function itemsOf(value: unknown): readonly unknown[] {
+  if (Array.isArray(value)) return value;
+  return value instanceof Map || value instanceof Set ? [...value.values()] : [];
+}
+
+function isRecord(value: unknown): value is Fields {
+  return Object.prototype.toString.call(value) === "[object Object]";
+}
+
+/** An assignment to `__proto__` would add no field. */
+function insert({ holder, name, value }: Missing): void {
+  const field = { value, enumerable: true, writable: true, configurable: true };
+  Object.defineProperty(holder, name, field);
+}
+
+function refuseLoss({ path, name }: Missing): never {
+  throw new InvalidArgumentError(
+    `the update would lose the stored field ${[...path, name].join(".")}; add it to the schema, or drop it with put`,
+  );
+}

@@ -1,0 +1,196 @@
+/** An update keeps what its function has not touched, and stores what it has, or is refused. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import superjson from "superjson";
+import * as z from "zod";
+import type { KvClient } from "../../clients/index.ts";
+import { openKv } from "../../server/node/embed/memory/memory.ts";
+
+const INVALID = { code: "INVALID_ARGUMENT", outcome: "not_applied" };
+
+type Fields = Record<string, unknown>;
+type Change = (value: Fields) => Fields | undefined;
+
+interface Update {
+  readonly type: "json" | "text";
+  readonly run: (kv: KvClient, change: Change) => Promise<unknown>;
+}
+
+const loose = z.looseObject({ list: z.array(z.number()).optional() });
+const given = (change: Change) => (value: unknown) => change(Object(value));
+
+/** These change the key `c/k`. */
+const UPDATES: Readonly<Record<string, Update>> = {
+  update: {
+    type: "json",
+    run: (kv, change) => kv.update("c/k", (entry) => JSON.stringify(given(change)(entry?.value))),
+  },
+  updateJson: { type: "json", run: (kv, change) => kv.updateJson("c/k", given(change)) },
+  collection: { type: "json", run: (kv, change) => kv.collection("c").update("k", given(change)) },
+  schema: {
+    type: "json",
+    run: (kv, change) => kv.collection("c", loose).update("k", given(change)),
+  },
+  serializer: {
+    type: "text",
+    run: (kv, change) => kv.collection("c", loose, { serializer: JSON }).update("k", given(change)),
+  },
+};
+
+async function storedText(kv: KvClient): Promise<string> {
+  return new TextDecoder().decode(await kv.getBytes("c/k"));
+}
+
+test("Each update refuses a function that changes its argument and returns nothing", async () => {
+  const changes: readonly Change[] = [
+    (value) => void Object(value["list"]).push(3),
+    (value) => void Object(value["list"]).reverse(),
+    (value) => void Object.assign(value, { other: 1 }),
+    (value) => void Reflect.deleteProperty(value, "list"),
+  ];
+  for (const [name, { type, run }] of Object.entries(UPDATES)) {
+    const kv = openKv(":memory:");
+    const { revision } = await kv.put("c/k", '{"list":[1,2]}', { type });
+    for (const change of changes)
+      await assert.rejects(run(kv, change), { ...INVALID, message: /return the/u }, name);
+    await run(kv, () => undefined);
+    assert.equal((await kv.get("c/k"))?.revision, revision, name);
+    await run(kv, (value) => Object.assign(value, { list: [] }));
+    assert.equal(await storedText(kv), '{"list":[]}', name);
+  }
+});
+
+test("A change in place is noticed in bytes, a Set and a Date, and a default is none", async () => {
+  const kv = openKv(":memory:");
+  await kv.put("bytes", new Uint8Array([1]));
+  const fill = kv.update("bytes", (entry) => void Object(entry?.value).fill(2));
+  await assert.rejects(fill, INVALID);
+  let count = 0;
+  const schema = z.object({
+    set: z.set(z.int()),
+    at: z.date(),
+    id: z.int().default(() => count++),
+  });
+  const items = kv.collection("c", schema, { serializer: superjson, storeParsed: false });
+  await items.put("k", { set: new Set(), at: new Date(0) });
+  await assert.rejects(
+    items.update("k", (item) => void item?.set.add(1)),
+    INVALID,
+  );
+  await assert.rejects(
+    items.update("k", (item) => void item?.at.setTime(1)),
+    INVALID,
+  );
+  await items.update("k", () => undefined);
+});
+
+test("Each update refuses to round a number that it has not touched", async () => {
+  for (const [name, { type, run }] of Object.entries(UPDATES)) {
+    for (const number of [
+      "1234.567890123456789012",
+      "-1.000000000000000001",
+      "1.2345678901234567891E5",
+    ]) {
+      const kv = openKv(":memory:");
+      for (const text of [`{"a": ${number},"n":0}`, `{"a":[7,${number}],"n":0}`]) {
+        await kv.put("c/k", text, { type });
+        const refusal = { ...INVALID, message: new RegExp(`would round ${number}`, "u") };
+        await assert.rejects(
+          run(kv, (value) => ({ ...value, n: 2 })),
+          refusal,
+          name,
+        );
+        assert.equal(await storedText(kv), text);
+      }
+    }
+  }
+});
+
+test("Each update may replace a long number, and keep a double with 17 digits", async () => {
+  for (const [name, { type, run }] of Object.entries(UPDATES)) {
+    const kv = openKv(":memory:");
+    const kept = '"text":"0.12345678901234567891","version":1';
+    const text = `{"a":1.000000000000000001,"b":0.10000000000000001,"c":2.50000000000000000000,${kept}}`;
+    await kv.put("c/k", text, { type });
+    await run(kv, (value) => ({ ...value, a: 5 }));
+    assert.equal(await storedText(kv), `{"a":5,"b":0.1,"c":2.5,${kept}}`, name);
+  }
+});
+
+const STORAGES = [{}, { storeParsed: false }, { serializer: superjson }] as const;
+
+test("An update keeps the fields that its schema does not know, and a put drops them", async () => {
+  let count = 0;
+  const old = z.object({
+    name: z.string(),
+    nick: z.string().optional(),
+    id: z.int().default(() => count++),
+  });
+  for (const options of STORAGES) {
+    const kv = openKv(":memory:");
+    const fresh = kv.collection<Fields>("c", undefined, options);
+    const stored = async () => ({ ...(await fresh.get("k"))?.value, id: 0 });
+    await fresh.put("k", { name: "Ann", nick: "A", plan: { level: 2 }, paid: null });
+    await kv.collection("c", old, options).update("k", () => ({ name: "Anne" }));
+    assert.deepEqual(await stored(), { name: "Anne", plan: { level: 2 }, paid: null, id: 0 });
+    await kv.collection("c", old, options).put("k", { name: "Anne" });
+    assert.deepEqual(await stored(), { name: "Anne", id: 0 });
+  }
+});
+
+test("An update is refused if it would lose a nested field, unless it removes its object", async () => {
+  const place = z.object({ city: z.string() });
+  const old = z.object({ n: z.int(), home: place.optional(), trips: z.array(place).optional() });
+  const rome = { city: "Rome", zip: "00100" };
+  for (const options of STORAGES) {
+    for (const [part, path] of [
+      [{ home: rome }, /home\.zip/u],
+      [{ trips: [{ city: "Oslo" }, rome] }, /trips\.1\.zip/u],
+    ] as const) {
+      const kv = openKv(":memory:");
+      const { revision } = await kv.collection("c", undefined, options).put("k", { n: 0, ...part });
+      const items = kv.collection("c", old, options);
+      const refusal = { ...INVALID, message: path };
+      await assert.rejects(
+        items.update("k", (item) => ({ ...item, n: 1 })),
+        refusal,
+      );
+      const shift = items.update("k", (item) => ({ ...item, n: 1, trips: item?.trips?.slice(1) }));
+      await assert.rejects(shift, refusal);
+      assert.equal((await items.get("k"))?.revision, revision);
+      await items.update("k", () => ({ n: 1, trips: [] }));
+    }
+  }
+});
+
+test("An update does not lose a field of an object in a Map", async () => {
+  const kv = openKv(":memory:", { client: { serializer: superjson } });
+  await kv.collection("c").put("k", new Map([["a", { n: 1, newer: 2 }]]));
+  const items = kv.collection("c", z.map(z.string(), z.object({ n: z.int() })));
+  await assert.rejects(
+    items.update("k", (map) => map),
+    { ...INVALID, message: /newer/u },
+  );
+});
+
+test("An update brings back no field that its schema reads under another name", async () => {
+  const kv = openKv(":memory:");
+  const names = z.object({ first: z.string(), last: z.string().optional() });
+  const joined = names.transform(({ first, last }) => ({ name: `${first} ${last}` }));
+  await kv.putJson("c/k", { first: "Ann", last: "Lee", plan: "pro" });
+  await kv.collection("c", joined, { storeParsed: false }).update("k", () => ({ first: "Anne" }));
+  assert.equal(await storedText(kv), '{"first":"Anne","plan":"pro"}');
+  const migrate = (value: unknown) => ({ name: Object(value).first ?? Object(value).name });
+  const migrated = z.preprocess(migrate, z.object({ name: z.string() }));
+  await kv.collection("c", migrated).update("k", () => ({ name: "Bob" }));
+  assert.equal(await storedText(kv), '{"name":"Bob","plan":"pro"}');
+});
+
+test("An update to another variant of a union drops the fields of the first one", async () => {
+  const kv = openKv(":memory:");
+  const open = z.object({ state: z.literal("open"), due: z.int() });
+  const items = kv.collection("c", z.union([open, z.object({ state: z.literal("paid") })]));
+  await kv.putJson("c/k", { state: "open", due: 1, newer: 2 });
+  await items.update("k", () => ({ state: "paid" as const }));
+  assert.equal(await storedText(kv), '{"state":"paid","newer":2}');
+});
