@@ -141,9 +141,9 @@ function doorsBesides(path: string): readonly string[] {
   if (path === "server/node/backup/later-writes.ts") return ["clients/encoding/shell-word.ts"];
   // RESTORE reads the same format as an import.
   if (path.startsWith("server/api/resp/dump/")) return ["clients/rdb/index.ts"];
-  // Programs use an embedded store through the client, and get its check of options.
+  // Programs use an embedded store through the client, and get its checks of options and of JSON.
   return path.startsWith("server/node/embed/")
-    ? ["clients/index.ts", "clients/encoding/option-check.ts"]
+    ? ["clients/index.ts", "clients/encoding/option-check.ts", "clients/encoding/json-value.ts"]
     : [];
 }
 

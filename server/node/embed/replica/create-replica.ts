@@ -22,6 +22,7 @@ import { EmbeddedMember } from "../member.ts";
 import type { MemberOptions } from "../member-options.ts";
 import { Caller } from "./caller.ts";
 import { DeferredMachine } from "./deferred-machine.ts";
+import { exactJson } from "./exact-json.ts";
 import { HostedMachine } from "./hosted-machine.ts";
 import type { Machine } from "./machine.ts";
 
@@ -86,8 +87,7 @@ export function createReplica<Command, Result>(
   starting.catch(() => {});
   return {
     call: async (command, { timeoutMs = TIMEOUT_MS } = {}) => {
-      const json = JSON.stringify(command);
-      if (json === undefined) throw new TypeError("the command cannot be represented as JSON");
+      const json = exactJson("the command", command);
       return (await (await starting).caller.call(json, timeoutMs)) as Result;
     },
     read: async (look, { timeoutMs = TIMEOUT_MS } = {}) =>

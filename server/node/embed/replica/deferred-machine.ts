@@ -3,6 +3,7 @@
  * program can try again with the same machine. Undoing the changes would need the initial state,
  * and a machine may be unable to save one before its first command.
  */
+import { exactJson } from "./exact-json.ts";
 import type { Applied, Machine } from "./machine.ts";
 
 export class DeferredMachine implements Machine<unknown, unknown> {
@@ -19,11 +20,21 @@ export class DeferredMachine implements Machine<unknown, unknown> {
     return this.#isPaused;
   }
 
-  /** Throws if the machine cannot load the snapshot, and then stays paused. */
+  /** Throws if the machine saves no JSON or cannot load the snapshot, and then stays paused. */
   resume(): void {
+    exactJson("the result of save", { state: this.#initialState() });
     if (this.#unloaded !== undefined) this.#machine.load(this.#unloaded.state);
     this.#unloaded = undefined;
     this.#isPaused = false;
+  }
+
+  #initialState(): unknown {
+    try {
+      return this.#machine.save();
+    } catch {
+      // The machine has no state yet. Each snapshot checks the later ones.
+      return undefined;
+    }
   }
 
   apply(command: unknown, applied: Applied): unknown {

@@ -14,10 +14,12 @@ import {
   type StateCapture,
   type StateRestore,
 } from "../../../../raft/index.ts";
+import { StateGivenUpError } from "../../../../storage/index.ts";
 import { checkFeatureLevel, FEATURE_LEVEL_MAX, type KvResult } from "../../../kv/index.ts";
 import type { ReplicatedMachine } from "../../../replica/index.ts";
 import { Answers, type SavedCaller } from "./answers.ts";
 import { decodeCall, type MachineAnswer, type MachineCall } from "./call.ts";
+import { exactJson } from "./exact-json.ts";
 import type { Machine } from "./machine.ts";
 
 const HASH_VERSION = 1;
@@ -87,20 +89,30 @@ export class HostedMachine implements ReplicatedMachine<KvResult> {
   }
 
   capture(): StateCapture {
-    const saved: Saved = {
-      revision: this.#revision,
-      featureLevel: this.#featureLevel,
-      hash: this.#hash,
-      callers: this.#answers.save(),
-      state: this.#machine.save(),
-    };
-    const bytes = Buffer.from(JSON.stringify(saved));
+    const bytes = this.#save();
     function* chunks(): IterableIterator<Uint8Array> {
+      if (bytes instanceof StateGivenUpError) throw bytes;
       for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
         yield bytes.subarray(at, at + PIECE_BYTES);
       }
     }
     return { summary: new Uint8Array(), chunks, release: () => {} };
+  }
+
+  /** An exception would end all members at once. After a failed snapshot, the log is kept. */
+  #save(): Buffer | StateGivenUpError {
+    try {
+      const saved: Saved = {
+        revision: this.#revision,
+        featureLevel: this.#featureLevel,
+        hash: this.#hash,
+        callers: this.#answers.save(),
+        state: this.#machine.save(),
+      };
+      return Buffer.from(exactJson("the result of save", saved));
+    } catch (cause) {
+      return new StateGivenUpError(String(cause), { cause });
+    }
   }
 
   beginRestore(): StateRestore {

@@ -25,8 +25,8 @@ export interface Machine<Command, Result> {
    */
   apply(command: Command, applied: Applied): Result;
   /**
-   * Returns the whole state as JSON. Called now and then, in one step, so it is only suitable for
-   * states of some megabytes.
+   * Returns the whole state as JSON, without a Map or a Set. Called at the start, and then now and
+   * then, in one step, so it is only suitable for states of some megabytes.
    */
   save(): unknown;
   /** Replaces the state: at a start, or if this member was down for long. */

@@ -1,0 +1,73 @@
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { createReplica, type Machine } from "./create-replica.ts";
+
+class Money {
+  readonly #cents = 5;
+  cents(): number {
+    return this.#cents;
+  }
+}
+
+const LOSSY: readonly unknown[] = [new Map(), new Set([1]), Number.NaN, new Money()];
+
+/** Returns a function that starts a single member, always on the same directory. */
+function starter(context: TestContext, warn: (fields: object) => void = () => {}) {
+  const data = mkdtempSync(join(tmpdir(), "raft-kv-replica-"));
+  const replicas: { close(): Promise<void> }[] = [];
+  context.after(async () => {
+    for (const replica of replicas) await replica.close();
+    rmSync(data, { recursive: true, force: true });
+  });
+  return (machine: Machine<unknown, unknown>) => {
+    const settings = { peerListen: "127.0.0.1:0", snapshotEveryEntries: 10 };
+    const log = { info: () => {}, warn, error: () => {} };
+    const replica = createReplica({ id: 1, data, settings, log, machine });
+    replicas.push(replica);
+    return replica;
+  };
+}
+
+test("A machine whose initial state JSON cannot hold does not start", async (context) => {
+  const start = starter(context);
+  for (const part of LOSSY) {
+    const replica = start({ apply: () => 1, save: () => ({ seats: part }), load: () => {} });
+    await assert.rejects(replica.call(1), { name: "TypeError", message: /seats: JSON cannot/u });
+  }
+});
+
+test("A command that JSON cannot hold is refused, and not applied", async (context) => {
+  let count = 0;
+  const replica = starter(context)({ apply: () => ++count, save: () => count, load: () => {} });
+  for (const part of LOSSY)
+    await assert.rejects(replica.call({ part }), { name: "TypeError", message: /part: JSON/u });
+  for (const command of [undefined, 2n ** 64n])
+    await assert.rejects(replica.call(command), TypeError);
+  assert.equal(await replica.call({ part: undefined }), 1);
+});
+
+test("A state that gets a Map later causes a warning, and the log keeps each call", async (context) => {
+  const warnings: object[] = [];
+  const start = starter(context, (fields) => warnings.push(fields));
+  const seating = (): Machine<unknown, unknown> => {
+    let seats: Map<unknown, boolean> | undefined;
+    return {
+      apply: (seat) => {
+        seats = new Map(seats).set(seat, true);
+        return seats.size;
+      },
+      save: () => seats,
+      load: () => assert.fail("a snapshot was saved"),
+    };
+  };
+  const first = start(seating());
+  const isReported = () => /snapshot-failed.*JSON cannot hold/u.test(JSON.stringify(warnings));
+  let calls = 0;
+  for (; calls < 300 && !isReported(); calls += 1) await first.call(`${calls}`.padEnd(1_000));
+  assert.ok(isReported());
+  await first.close();
+  assert.equal(await start(seating()).call("last"), calls + 1);
+});
