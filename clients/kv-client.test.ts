@@ -192,7 +192,7 @@ test("bytes are bytes, whatever holds them, and in any realm", async () => {
   const { client, cluster } = harness();
   const bytes = Uint8Array.of(104, 105);
   const other = ["Uint8Array.of(104, 105)", "Uint8Array.of(104, 105).buffer"];
-  for (const value of [...other.map((code) => runInNewContext(code)), bytes.buffer, [104, 105]]) {
+  for (const value of [...other.map((code) => runInNewContext(code)), bytes.buffer]) {
     await client.put("a", untyped(value));
     assert.deepEqual(cluster.seen.at(-1)?.body, bytes);
   }

@@ -116,11 +116,15 @@ async function serialized({ kv, key, random }: Trip): Promise<void> {
   }
 }
 
+const LARGE = 2n ** 70n;
+
 function viaJson(value: unknown): unknown {
   try {
-    return JSON.parse(JSON.stringify(value));
+    // The only bigint among the random values is beyond 2^53, so the client writes its digits.
+    const json = JSON.stringify(value, (_, part) => (part === LARGE ? "(large)" : part));
+    return JSON.parse(json, (_, part) => (part === "(large)" ? LARGE : part));
   } catch {
-    // JSON refuses a BigInt and a cycle.
+    // JSON refuses a cycle.
     return undefined;
   }
 }

@@ -1,0 +1,174 @@
+/** The client ignores nothing that a caller has given: a database, a bound, a condition, a name. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { KvClient } from "../../clients/index.ts";
+import { openKv } from "../../server/node/embed/memory/memory.ts";
+
+const INVALID = { code: "INVALID_ARGUMENT", outcome: "not_applied" };
+
+type Call<Argument> = (kv: KvClient, argument: Argument) => Promise<unknown>;
+
+async function first<Item>(items: AsyncIterable<Item>): Promise<Item | undefined> {
+  for await (const item of items) return item;
+  return undefined;
+}
+
+const ROLE = { prefix: "a/", may: ["read"] } as const;
+const IN_A_DATABASE: Readonly<Record<string, Call<{ readonly db?: number }>>> = {
+  setQuota: (kv, place) => kv.admin.setQuota("", { keysMax: 10 }, place),
+  "setQuota that removes": (kv, place) => kv.admin.setQuota("", undefined, place),
+  createToken: (kv, place) =>
+    kv.admin.createToken({
+      name: "ann",
+      roles: [
+        { ...ROLE, db: 2 },
+        { ...ROLE, ...place },
+      ],
+    }),
+  setRole: (kv, place) => kv.admin.setRole("reader", [{ ...ROLE, ...place }]),
+};
+
+test("On the client of another database, a quota and a role must name their database", async () => {
+  const kv = openKv(":memory:");
+  for (const [name, call] of Object.entries(IN_A_DATABASE)) {
+    await assert.rejects(call(kv.database(1), {}), { ...INVALID, message: /db: 1/u }, name);
+    await call(kv.database(1), { db: 1 });
+    await call(kv.database(1), { db: 0 });
+  }
+  await kv.database(0).admin.setQuota("", { keysMax: 10 });
+  await kv.database(1).admin.setRole("reader", undefined);
+});
+
+const READS: Readonly<Record<string, Call<never>>> = {
+  list: (kv, range) => kv.list(range),
+  listKeys: (kv, range) => kv.listKeys(range),
+  describeKeys: (kv, range) => kv.describeKeys(range),
+  count: (kv, range) => kv.count(range),
+  entries: (kv, range) => first(kv.entries(range)),
+  keys: (kv, range) => first(kv.keys(range)),
+  watch: (kv, range) => first(kv.watch(range)),
+  exportLines: (kv, range) => first(kv.exportLines(range)),
+  countCollections: (kv, range) => kv.admin.countCollections(range),
+};
+
+const RANGES: Readonly<Record<string, Call<never>>> = {
+  ...READS,
+  deleteRange: (kv, range) => kv.deleteRange(range),
+  "txn.range": async (kv, range) => kv.txn().range(range).commit(),
+  "txn.deleteRange": async (kv, range) => kv.txn().deleteRange(range).commit(),
+  "txn.ifUnchanged": async (kv, range) => kv.txn().ifUnchanged(range, 1).commit(),
+};
+
+test("No call lets an undefined or null bound widen its range", async () => {
+  const kv = openKv(":memory:");
+  await kv.put("users/bob", "secret");
+  for (const none of [undefined, null]) {
+    const ranges = [none, { prefix: none }, { start: none, end: "z" }, { start: "a", end: none }];
+    for (const [name, call] of Object.entries(RANGES)) {
+      for (const [at, range] of ranges.entries())
+        await assert.rejects(call(kv, range as never), INVALID, `${name}, range ${at}, ${none}`);
+    }
+    await assert.rejects(kv.queues(none as never), INVALID);
+    await assert.rejects(first(kv.watch({ keys: none as never })), INVALID);
+    await assert.rejects(first(kv.keys(none as never, { pageLimit: 1 })), INVALID);
+  }
+  assert.equal(await kv.count(), 1);
+});
+
+test("A range may leave a bound out, and have an undefined one that widens nothing", async () => {
+  const kv = openKv(":memory:");
+  await kv.put("a", "1");
+  const ranges = [
+    {},
+    { prefix: "" },
+    { start: "" },
+    { end: "z" },
+    { prefix: "a", start: undefined, end: undefined },
+    { prefix: undefined, start: "a", end: "z" },
+  ];
+  for (const call of Object.values(READS))
+    for (const range of ranges) await call(kv, range as never);
+  assert.equal(await first(kv.keys()), "a");
+  assert.equal((await kv.list({ prefix: "a", cursor: undefined })).items.length, 1);
+  assert.deepEqual(await kv.queues(), []);
+  await first(kv.watch({ keys: ["a"], prefix: undefined }));
+});
+
+const CONDITIONAL: Readonly<Record<string, Call<never>>> = {
+  put: (kv, condition) => kv.put("c/k", "1", condition),
+  putJson: (kv, condition) => kv.putJson("c/k", 1, condition),
+  "collection.put": (kv, condition) => kv.collection("c").put("k", 1, condition),
+  changeElements: (kv, condition) =>
+    kv.changeElements("c/k", { type: "set", add: [{ name: "a" }] }, condition),
+};
+
+test("The revision 0 stands for an absent key in each write, and over HTTP", async () => {
+  for (const [name, write] of Object.entries(CONDITIONAL)) {
+    const kv = openKv(":memory:");
+    const isWritten = async () => Object(await write(kv, { ifRevision: 0 } as never)).ok;
+    assert.deepEqual([await isWritten(), await isWritten()], [true, false], name);
+  }
+  const kv = openKv(":memory:");
+  const send = async (method: string) => {
+    const init = { method, headers: { "if-match": '"0"' }, ...(method === "PUT" && { body: "1" }) };
+    return (await kv.fetch("http://node/v1/kv/k", init)).status;
+  };
+  const statuses = [
+    await send("DELETE"),
+    await send("PUT"),
+    await send("PUT"),
+    await send("DELETE"),
+  ];
+  assert.deepEqual(statuses, [200, 200, 412, 412]);
+});
+
+test("Each write refuses ifExists: false, which would be no condition", async () => {
+  const kv = openKv(":memory:");
+  const writes: typeof CONDITIONAL = {
+    ...CONDITIONAL,
+    delete: (client, condition) => client.delete("c/k", condition),
+  };
+  for (const [name, write] of Object.entries(writes)) {
+    const refusal = { ...INVALID, message: /ifAbsent: true/u };
+    await assert.rejects(write(kv, { ifExists: false } as never), refusal, name);
+  }
+  assert.deepEqual((await kv.describeKeys()).items, []);
+  assert.ok((await kv.put("k", "1", { ifAbsent: true, ifExists: false } as never)).ok);
+});
+
+test("Each write refuses a list of numbers as a value", async () => {
+  const kv = openKv(":memory:");
+  for (const list of [[1, 2, 3], []] as never[]) {
+    for (const write of [
+      () => kv.put("k", list),
+      () => kv.update("k", () => list),
+      () => kv.batch([["k", list]]),
+      async () => kv.txn().append("k", list).commit(),
+    ]) {
+      await assert.rejects(write(), { ...INVALID, message: /putJson/u }, String(write));
+    }
+  }
+});
+
+test("A client refuses two collections of which one would list the other's items", async () => {
+  for (const [one, other] of [
+    ["users", "users/ann/cards"],
+    ["users/ann/cards", "users"],
+    ["users", "users/"],
+  ] as const) {
+    const kv = openKv(":memory:");
+    kv.collection(one);
+    assert.throws(() => kv.collection(other), { ...INVALID, message: /"users" would list/u });
+    for (const name of [one, "users2", "user", "cards/users"]) kv.collection(name);
+    kv.database(1).collection(other);
+    await kv.collection(one).put("a/b", 1);
+    assert.equal((await first(kv.collection(one).items()))?.id, "a/b");
+  }
+});
+
+test("A client remembers the names of its first 1,000 collections", () => {
+  const kv = openKv(":memory:");
+  for (let at = 0; at <= 1_000; at += 1) kv.collection(`cards/${at}`);
+  for (const at of [0, 999]) assert.throws(() => kv.collection(`cards/${at}/old`), INVALID);
+  kv.collection("cards/1000/old");
+});
