@@ -1,6 +1,7 @@
 /** Jobs in transactions, through the client and over HTTP, on the store in memory. */
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, test } from "node:test";
+import superjson from "superjson";
 import { KvClient } from "../../clients/index.ts";
 import type { Fetch } from "../../clients/transport/http-try.ts";
 import { type MemoryKv, openKv } from "../../server/node/embed/memory/memory.ts";
@@ -47,6 +48,25 @@ describe("a transaction", () => {
       jobs.map(({ value }) => value),
       [{ order: 1 }, "text", Uint8Array.of(255)],
     );
+  });
+
+  test("takes a queue object, with the type of its jobs and its serializer", async () => {
+    const queue = kv.queue<{ readonly at: Date }>("q", { serializer: superjson });
+    const job = { at: new Date(5) };
+    const { results } = await kv.txn().enqueue(queue, job, { group: "g" }).commit();
+    const [got] = await queue.receive();
+    assert.deepEqual([got?.id, got?.value, got?.group], [results[0], job, "g"]);
+    // @ts-expect-error The job lacks a field.
+    kv.txn().enqueue(queue, {});
+  });
+
+  test("refuses a queue of another database or client, and any other object", () => {
+    for (const [queue, message] of [
+      [kv.database(1).queue("q"), /database 1/u],
+      [kv.another().queue("q"), /another client/u],
+      [new Set<number>(), /kv.queue/u],
+    ] as const)
+      assert.throws(() => kv.txn().enqueue(queue, 1), { code: "INVALID_ARGUMENT", message });
   });
 
   test("that is built in steps can fail, also by its type", async () => {

@@ -25,6 +25,7 @@ const ACCEPTED: readonly string[] = [
   "raft-kv/client Committed: conditional became union",
   "raft-kv Transaction.commit(): conditional became union",
   "raft-kv MissedDateError: new required field until",
+  "raft-kv Transaction.enqueue: other overloads",
   "raft-kv/raft RaftNode: lost field keepTimeRunning",
   "raft-kv KvClientSettings: the type is no longer exported",
   "raft-kv CollectionSettings: the type is no longer exported",
