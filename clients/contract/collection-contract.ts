@@ -90,6 +90,7 @@ export const pendingSchema = object({
   consumer: bytesSchema,
   idleMs: whole,
   dueInMs: optional(whole),
+  dueAt: optional(whole),
   deliveries: whole,
 });
 

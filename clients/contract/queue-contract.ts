@@ -68,7 +68,7 @@ export const waitsEndedSchema = object({ ready: listOf(whole) });
 /** `GET /v1/jobs/{name}/held` returns those of its receipts that are no longer valid. */
 export const receiptsLostSchema = object({ lost: listOf(text) });
 
-/** With `more`, cancelled jobs of a group remain to be deleted. */
+/** With `more`, cancelled jobs of a group remain to be deleted. The steps count each job once. */
 export const jobsCancelledSchema = object({ count: whole, more: flag });
 
 /** The highest `concurrency` and `rate`. */

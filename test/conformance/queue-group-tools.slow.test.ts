@@ -191,3 +191,49 @@ test("An import refuses limits that it cannot keep, also as a dry run", async ()
   }
   assert.equal(await type("export"), "");
 });
+
+test("An imported job keeps its date and its place, and an export without dates still imports", async () => {
+  const queue = kv.queue<string>("old/q");
+  await queue.setLimits({ eachGroup: { ordered: true } });
+  await queue.add("open", { group: "a", delay: "1s" });
+  await queue.add("remind", { group: "a", delay: "1h" });
+  await kv.advance(2_000);
+  await queue.add("pay", { group: "a" });
+  const lines = await type("export");
+  await kv.advance(600_000);
+  await type("import", lines.replaceAll('"key":"old/', '"key":"new/'));
+  await type(
+    "import",
+    lines.replaceAll('"key":"old/', '"key":"undated/').replaceAll(/,"dueAt":\d+/gu, ""),
+  );
+  const dueInMs = async (name: string) => (await kv.queue(name).list("delayed"))[0]?.dueInMs;
+  assert.deepEqual([await dueInMs("new/q"), await dueInMs("undated/q")], [2_998_000, 3_598_000]);
+  assert.equal((await kv.queue("new/q").receive())[0]?.value, "open");
+});
+
+test("An export has no job of a cancellation that its caller has given up", async () => {
+  const queue = kv.queue<string>("old/q");
+  await queue.addMany(Array(1_000).fill("cancelled"), { group: "a", delay: "1s" });
+  await queue.addMany(Array(1_000).fill("cancelled"), { group: "a" });
+  const answer = await kv.fetch("http://localhost/v1/jobs/old/q/cancel?group=a", {
+    method: "POST",
+  });
+  assert.deepEqual(await answer.json(), { count: 2_000, more: true });
+  await queue.add("kept", { group: "a" });
+  await type("import", (await type("export")).replaceAll('"key":"old/', '"key":"new/'));
+  await kv.advance(1_000);
+  assert.deepEqual(
+    (await kv.queue("new/q").list("waiting")).map(({ value }) => value),
+    ["kept"],
+  );
+});
+
+test("The list of groups waits until a backlog is sorted, without any worker", async () => {
+  const queue = kv.queue<string>("q");
+  for (let round = 0; round < 3; round += 1) await queue.addMany(Array(1_000).fill("old"));
+  await queue.add("new", { group: "a" });
+  assert.deepEqual(
+    (await queue.groups()).map(({ waiting }) => waiting),
+    [3_000, 1],
+  );
+});

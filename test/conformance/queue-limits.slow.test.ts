@@ -312,7 +312,7 @@ for (const [waiter, wait] of Object.entries(WAITERS)) {
       }
     }
 
-    for (const change of ["resume", "new limit", "acknowledgement", "cancel"]) {
+    for (const change of ["resume", "new limit", "acknowledgement", "cancelled job's release"]) {
       test(`a ${change} wakes it at once`, async () => {
         await queue.setLimits({ concurrency: 1 });
         const id = (await queue.add("first", { group: "b" })) ?? "";
@@ -322,7 +322,12 @@ for (const [waiter, wait] of Object.entries(WAITERS)) {
         if (change === "resume") await queue.resume();
         if (change === "new limit") await queue.setLimits({ concurrency: 2 });
         if (change === "acknowledgement") await first?.acknowledge();
-        if (change === "cancel") await queue.cancel({ ids: [id] });
+        if (change === "cancelled job's release") {
+          await queue.cancel({ ids: [id] });
+          await kv.advance(0);
+          assert.ok(!hasJob());
+          await assert.rejects(async () => first?.release(), { code: "CLAIM_LOST" });
+        }
         await kv.advance(0);
         assert.ok(hasJob());
       });

@@ -41,6 +41,8 @@ describe("a queue", () => {
 
   test("keeps its deadlines from Redis consumers, and in every kind of copy", async () => {
     const { kv, gateway, redis } = store;
+    // An import converts dates by the wall clock of its entry, and this gateway's entries have 0.
+    gateway.clocks.wallTimeMs = 0;
     const queue = kv.queue("q", { visibility: "1m" });
     for (const job of ["held", "new"]) await queue.add(job);
     await queue.add("later", { delay: "1h" });

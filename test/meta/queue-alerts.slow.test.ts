@@ -101,9 +101,13 @@ const ONE_PER_MINUTE = { rate: { count: 1, perMs: 60_000 } } as const;
 const HOLDS: Readonly<Record<string, QueueChange<string>>> = {
   "a pause": { does: "pause", lane: undefined, forMs: undefined },
   "a paused group": { does: "pause", lane: "a", forMs: HOUR_MS },
-  "a concurrency": { does: "set-limits", limits: { concurrency: 1 }, eachLane: {} },
   "a rate": { does: "set-limits", limits: ONE_PER_MINUTE, eachLane: {} },
   "a rate of each group": { does: "set-limits", limits: {}, eachLane: ONE_PER_MINUTE },
+};
+/** Each of them lets one handler that hangs stop the lane "a". */
+const SLOTS: Readonly<Record<string, QueueChange<string>>> = {
+  "a concurrency": { does: "set-limits", limits: { concurrency: 1 }, eachLane: {} },
+  "a concurrency of each group": { does: "set-limits", limits: {}, eachLane: { concurrency: 1 } },
   "an ordered group": { does: "set-lane-limits", lane: "a", limits: { ordered: true } },
 };
 
@@ -133,6 +137,12 @@ const STORIES: Readonly<Record<string, readonly [Story, string | undefined]>> = 
       [`a backlog behind ${name}`, [heldStory(hold, Infinity), undefined]],
       [`a backlog that ${name} held until lately`, [heldStory(hold, MINUTES - 5), undefined]],
       [`a backlog without workers after ${name}`, [heldStory(hold, 5), "RaftKvQueueStuck"]],
+    ]),
+  ),
+  ...Object.fromEntries(
+    Object.entries(SLOTS).flatMap(([name, limit]) => [
+      [`a handler that hangs in ${name}`, [heldStory(limit, Infinity), "RaftKvQueueStuck"]],
+      [`a backlog without workers in ${name}`, [heldStory(limit, 5), "RaftKvQueueStuck"]],
     ]),
   ),
   "a group without workers beside a paused one": [

@@ -108,7 +108,7 @@ export class QueueCensus {
 /**
  * Nothing records which queue takes the dead letters of another one, so its jobs must tell. They
  * count as deaths, and not as jobs that wait for a worker. Nor does a job wait for a worker while
- * a pause or a limit holds it.
+ * a pause or a rate holds it.
  */
 function countedOf(source: QueueSource, { key, counts, lastDeathMs }: ListedQueue): Counted {
   const queue = { key, counts, lastDeathMs, oldestBacklog: counts.waiting };
@@ -151,7 +151,7 @@ export const QUEUE_FIGURES: readonly Figure[] = [
   {
     name: "raft_kv_queue_longest_wait_seconds",
     type: "gauge",
-    help: "How long a job of each queue has been free to start; pauses and limits do not count.",
+    help: "How long a job of each queue has waited for a worker; pauses and rates do not count.",
     read: ({ queues }) =>
       queues.map(({ labels, counts }) => [labels, counts.oldestMs / 1_000] as const),
   },

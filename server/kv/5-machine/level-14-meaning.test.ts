@@ -1,12 +1,14 @@
 /**
- * What the entries of feature level 14 do: rate limits, and the failed conditions that sessions and
- * Idempotency-Keys remember. Until the level is released, a changed digest needs a new number in
- * storage/encoding/provisional-level.ts. Afterwards none may change (level-8-meaning.test.ts).
+ * What the entries of feature level 14 do: rate limits, queues, and the failed conditions that
+ * sessions and Idempotency-Keys remember. Until the level is released, a changed digest needs a new
+ * number in storage/encoding/provisional-level.ts. Afterwards none may change
+ * (level-8-meaning.test.ts).
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FieldWriter } from "../1-store/bytes/bytes.ts";
 import { writeResult } from "../2-commands/results/result-codec.ts";
+import { LaneDraws } from "../3-execution/queues/testing/lane-draws.ts";
 import { type Compare, encodeTransaction, type KvResult, keyIn, type Operation } from "../index.ts";
 import { LEVEL_13, LEVEL_14 } from "../testing/levels.ts";
 import { PUT, RecordedLog, STORES } from "../testing/recorded-log.ts";
@@ -107,6 +109,20 @@ for (const [store, openStore] of Object.entries(STORES)) {
     const log = new RecordedLog(openStore, LEVEL_13);
     transact(log, new Samples(2));
     assert.deepEqual(log.digests(), { results: "607a44a2dc77d3b2", states: "2177abe4d316e677" });
+  });
+
+  test(`Lanes keep their results and states at level 14 (${store}, seed 3)`, () => {
+    const log = new RecordedLog(openStore, LEVEL_14);
+    const s = new Samples(3);
+    const draws = new LaneDraws("q", s, 10);
+    for (let step = 0; step < 400; step += 1) {
+      log.clockErrorMs = s.below(2) - (step < 200 ? 0 : 9_000);
+      const operation = draws.draw(log.wallMs);
+      draws.learn(operation, log.do(operation));
+      if (step % 50 === 0) log.do({ kind: "change-queue", key: "q", change: { does: "tidy" } });
+      log.wait(s.of(0, 10, 20));
+    }
+    assert.deepEqual(log.digests(), { results: "1f5c18a3ea98a2c2", states: "1eb346aea747a58c" });
   });
 
   test(`A call first removes its own keys if they are due (${store})`, () => {

@@ -47,6 +47,8 @@ export interface Digests {
 
 /** Keeps the result of each command, and the state after it. */
 export class RecordedLog extends LogWriter {
+  /** How far the leader's wall clock is wrong. */
+  clockErrorMs = 0;
   readonly #results: string[] = [];
   readonly #states: string[] = [];
 
@@ -56,7 +58,7 @@ export class RecordedLog extends LogWriter {
   }
 
   get wallMs(): number {
-    return WALL_CLOCK_START_MS + this.time;
+    return WALL_CLOCK_START_MS + this.time + this.clockErrorMs;
   }
 
   override apply(command: Uint8Array): KvResult {

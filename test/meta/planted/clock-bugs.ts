@@ -95,7 +95,7 @@ export const CLOCK_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/kv/3-execution/streams/stream-reads.ts",
-        find: "if (stored > until) return undefined;",
+        find: 'if (stored + lagOf("delayed", 0, state) > until) return undefined;',
         replace: "",
       },
     ],

@@ -24,7 +24,7 @@ export const LANE_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/kv/3-execution/lanes/lane-view.ts",
-        find: "this.#timeOfClaim(gate, count - concurrency) + pausedMs;",
+        find: "nthLatest(ofClaims, ofKept, slots) + pausedMs;",
         replace: "Infinity;",
       },
     ],

@@ -56,8 +56,8 @@ export const STREAM_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/kv/3-execution/streams/stream-operations.ts",
-        find: "new GroupOperations(stream, this.#allowance, now.time,",
-        replace: "new GroupOperations(stream, this.#allowance, now.wallMs,",
+        find: "new GroupOperations(stream, this.#allowance, now,",
+        replace: "new GroupOperations(stream, this.#allowance, { ...now, time: now.wallMs },",
       },
     ],
     finders: [simulation()],

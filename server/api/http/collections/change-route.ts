@@ -10,6 +10,7 @@ import {
   type PlainCondition,
   type Transaction,
 } from "../../../kv/index.ts";
+import { featuresAt } from "../../../platform/features.ts";
 import { conditionalHeaders, conditionOf, guardsOf } from "../keys/conditions.ts";
 import { runWrite } from "../keys/write.ts";
 import { GUARDED, json } from "../openapi/call.ts";
@@ -57,8 +58,13 @@ changeRoutes.add(
     const guards = guardsOf(c.var);
     // Both compilations must see the same time.
     const { clusterTime, wallTimeMs } = c.var.gateway.clocks;
+    const { hasExactQueues } = featuresAt(c.var.gateway.reader.featureLevel);
     const compile = (compilation: Compilation): Buffer | RequestRefusal => {
-      const changes = parseChange(key, body, compilation, { clusterTime, wallTimeMs });
+      const changes = parseChange(key, body, compilation, {
+        clusterTime,
+        wallTimeMs,
+        hasExactQueues,
+      });
       if (changes instanceof RequestRefusal) return changes;
       return encodeTransaction(transactionOf(key, changes, conditionOf(header), ttlMs), guards);
     };

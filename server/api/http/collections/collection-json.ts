@@ -124,3 +124,13 @@ export function jsonPending(group: ByteString, entry: PendingEntry, now: number)
     deliveries: entry.count,
   };
 }
+
+/** A delayed job also has its date, even a past one. A claim only keeps its remaining time. */
+export function exportedPending(group: ByteString, entry: PendingEntry, clocks: Clocks) {
+  const { clusterTime, wallTimeMs } = clocks;
+  const isDelayed = jobStateOf(entry.consumer) === "delayed";
+  const dueAt = isDelayed
+    ? Math.max(0, entry.time + Math.round(wallTimeMs - clusterTime))
+    : undefined;
+  return { ...jsonPending(group, entry, clusterTime), dueAt };
+}

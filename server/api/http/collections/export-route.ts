@@ -35,9 +35,9 @@ import { Resource } from "../routing/resource.ts";
 import {
   bytesOfElements,
   descriptionParts,
+  exportedPending,
   jsonElement,
   jsonGroup,
-  jsonPending,
   jsonStreamState,
 } from "./collection-json.ts";
 import { jsonSettings } from "./queue-settings.ts";
@@ -197,6 +197,7 @@ function* collectionLines(
   kind: CollectionKind,
 ): Lines {
   const { view, clocks } = source;
+  const isCancelled = view.cancelledIn(key);
   let piece = 0;
   function* lineParts(fields: object, isLast: boolean): IterableIterator<Part> {
     piece += 1;
@@ -208,9 +209,10 @@ function* collectionLines(
   function* pageLine(from: ByteString | undefined): Lines<ByteString | undefined> {
     const read = () => view.elements(key, { from, limit: LIMITS.elementsMax });
     const { items, next } = yield* withRoom(source, read, (page) => bytesOfElements(page.items));
-    const elements = items.map((item) => jsonElement(kind, item, clocks));
+    const kept = items.filter(({ name }) => !isCancelled(name));
+    const elements = kept.map((item) => jsonElement(kind, item, clocks));
     const isLast = next === undefined && kind !== "stream";
-    if (items.length > 0) yield* joined(lineParts({ elements }, isLast));
+    if (kept.length > 0) yield* joined(lineParts({ elements }, isLast));
     return next;
   }
   for (let from = yield* pageLine(undefined); from !== undefined; from = yield* pageLine(from));
@@ -225,7 +227,7 @@ function* collectionLines(
 
 /** Each piece needs only the entries and the pieces before it. */
 function* piecesOfStream(view: KeyView, key: ByteString, clocks: Clocks): IterableIterator<object> {
-  const { clusterTime } = clocks;
+  const isCancelled = view.cancelledIn(key);
   yield { stream: jsonStreamState(view, key) };
   for (const groups of pagesOf((query) => view.groups(key, query))) {
     yield { groups: groups.map((group) => jsonGroup(group.name, group)) };
@@ -239,7 +241,8 @@ function* piecesOfStream(view: KeyView, key: ByteString, clocks: Clocks): Iterab
         };
       }
       for (const items of pagesOf((query) => view.pending(key, group, query))) {
-        yield { pending: items.map((entry) => jsonPending(group.name, entry, clusterTime)) };
+        const kept = items.filter(({ id }) => !isCancelled(id));
+        yield { pending: kept.map((entry) => exportedPending(group.name, entry, clocks)) };
       }
     }
   }

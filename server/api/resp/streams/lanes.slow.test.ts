@@ -95,21 +95,22 @@ async function queueWithLanes() {
     const value = withLane(lane, packFields(["value", "job"]));
     const added = await apply(gateway, { kind: "add-job", key: "q", value, delayMs: 0, atMs: 0 });
     assert.equal(added.kind, "elements");
-    ids.push(textOfId(added.items[0]?.name ?? ""));
+    ids.push(added.items[0]?.name ?? "");
   }
   const claim = { limit: 2, bytesMax: 999, visibilityMs: 60_000, deadLetter: undefined };
   await change({ does: "claim", hasReceipts: true, onlyPending: false, ...claim });
   const talker = new Talker(gateway);
   await talker.say(encode(["XGROUP", "CREATE", "q", "other", "0"]));
-  const names: Record<string, string | undefined> = { $a: ids[0], $b: ids[3], $c: ids[2] };
-  return { gateway, talker, change, names };
+  const texts = ids.map(textOfId);
+  const names: Record<string, string | undefined> = { $a: texts[0], $b: texts[3], $c: texts[2] };
+  return { gateway, talker, change, names, ids };
 }
 
 for (const [way, send] of Object.entries(WAYS)) {
   test(`A command ${way} keeps the groups and limits of a queue, or is refused`, async () => {
     for (const [example, outcome] of Object.entries(EXAMPLES)) {
       if (way === "in a script" && example.includes("BLOCK")) continue;
-      const { gateway, talker, change, names } = await queueWithLanes();
+      const { gateway, talker, change, names, ids } = await queueWithLanes();
       const reply = await talker.say(send(example.split(" ").map((word) => names[word] ?? word)));
       const error = /^-.*/mu.exec(reply)?.[0];
       if (outcome === REFUSED) assert.match(error ?? reply, /groups, limits or a pause/u, example);
@@ -128,6 +129,9 @@ for (const [way, send] of Object.entries(WAYS)) {
       assert.deepEqual(limits, [9, 2], example);
       // Any record that the command has left behind keeps the queue from becoming a plain one.
       for (const lane of "ab") await change({ does: "cancel-lane", lane, isContinued: false }, key);
+      // The cancelled jobs that were running keep their slots until then.
+      const acknowledgement = { does: "acknowledge", group: "workers", ids } as const;
+      await apply(gateway, { kind: "change-stream", key, change: acknowledgement });
       await change({ does: "set-lane-limits", lane: "a", limits: {} }, key);
       await change({ does: "set-limits", limits: {}, eachLane: {} }, key);
       const view = gateway.reader.withCollections.view();

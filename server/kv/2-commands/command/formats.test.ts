@@ -81,6 +81,18 @@ test("the operations on queues keep their format of feature level 7 (seed 7)", (
   );
 });
 
+test("the date of an imported job and a tidying keep their format of level 14", () => {
+  const given = { group: "g", consumer: "c", id: "0123456789abcdef", atMs: 5, deliveries: 7 };
+  const commands = [
+    { kind: "change-stream", key: "k", change: { does: "set-date", ...given } } as const,
+    { kind: "change-queue", key: "k", change: { does: "tidy" } } as const,
+  ].map((operation) => Buffer.from(encodeOperation(operation, {})).toString("hex"));
+  assert.deepEqual(commands, [
+    "040e000000000301001a0001006b0010010000006701000000633031323334353637383961626364656605000000000000000700000000000000",
+    "040e000000000301001c0001006b11",
+  ]);
+});
+
 test("an eviction keeps its format of feature level 8", () => {
   const command = encodeEviction([{ key: keyIn(1, "k"), revision: 7 }]);
   assert.equal(command.toString("hex"), "034d40010001086b0700000000000000");

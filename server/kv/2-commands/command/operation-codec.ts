@@ -33,12 +33,14 @@ export function levelFlagOf(operation: Operation<Bytes>): number {
   if (operation.kind === "change-stream") {
     if (operation.change.does === "set-pending") return LEVEL_FLAGS[6];
     if (operation.change.does === "set-deadline") return LEVEL_FLAGS[7];
+    if (operation.change.does === "set-date") return LEVEL_FLAGS[14];
   }
   if (operation.kind === "change-queue") {
     const { does } = operation.change;
     if (does === "fail" || does === "move-jobs") return LEVEL_FLAGS[8];
     if (does === "promote") return LEVEL_FLAGS[9];
     if (does === "postpone") return LEVEL_FLAGS[12];
+    if (does === "tidy") return LEVEL_FLAGS[14];
     if (isLaneChange(operation.change)) return LEVEL_FLAGS[13];
     if (does === "add" && namesLane(operation.change.value)) return LEVEL_FLAGS[13];
   }

@@ -54,4 +54,5 @@ export const QUEUE_CHANGE: Format<QueueChange<ByteRange>> = union("does", {
   pause: [14, { lane: optional(VALUE), forMs: optional(UINT) }],
   resume: [15, { lane: optional(VALUE) }],
   index: [16, {}],
+  tidy: [17, {}],
 });

@@ -46,7 +46,9 @@ export type LaneChange<Text> =
   | { readonly does: "pause"; readonly lane: Text | undefined; readonly forMs: number | undefined }
   | { readonly does: "resume"; readonly lane: Text | undefined }
   /** One step of sorting the jobs into lanes, as claims take it. `count` is 0 after the last. */
-  | { readonly does: "index" };
+  | { readonly does: "index" }
+  /** From level 14 on: a leader's step of an index or a cancellation, and a sweep. */
+  | { readonly does: "tidy" };
 
 export type QueueChange<Text> =
   | LaneChange<Text>
@@ -95,8 +97,9 @@ export type QueueChange<Text> =
  * - `claim`: the score is the number of deliveries, and `count` is the revision for the receipts;
  * - with receipts: the score is the revision of the receipt, and the value is "held" or "lost".
  *
- * After a move or a cancellation, `count` is the number of jobs. `isMore` says that a claim, a
- * move, `cancel-lane` or `index` met the limits of one command, and should be repeated.
+ * After a move or a cancellation, `count` is the number of jobs; the steps of `cancel-lane` count
+ * each job once. `isMore` says that a claim, a move, `cancel-lane` or `index` met the limits of one
+ * command, and should be repeated.
  */
 export interface QueueOperation<Text> {
   readonly kind: "change-queue";
@@ -118,6 +121,7 @@ const LANE_CHANGES: Readonly<Record<LaneChange<unknown>["does"], true>> = {
   pause: true,
   resume: true,
   index: true,
+  tidy: true,
 };
 
 export function isLaneChange<Text>(change: QueueChange<Text>): change is LaneChange<Text> {

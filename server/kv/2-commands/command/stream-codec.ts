@@ -79,6 +79,7 @@ export const STREAM_CHANGE: Format<StreamChange<ByteRange>> = union("does", {
   "claim-idle": [13, { ...CLAIMING, first: ID, limit: U32 }],
   "set-pending": [14, { ...CONSUMER, id: ID, idleMs: UINT, deliveries: UINT }],
   "set-deadline": [15, { ...CONSUMER, id: ID, dueInMs: UINT, deliveries: UINT }],
+  "set-date": [16, { ...CONSUMER, id: ID, atMs: UINT, deliveries: UINT }],
 });
 
 const PAGE = { first: ID, last: ID, reverse: FLAG, limit: U32 };

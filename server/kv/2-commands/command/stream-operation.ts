@@ -115,6 +115,15 @@ export type StreamChange<Text> =
       readonly dueInMs: number;
       readonly deliveries: number;
     }
+  /** Like `set-deadline`, for a delayed job whose date may have passed. Since level 14. */
+  | {
+      readonly does: "set-date";
+      readonly group: Text;
+      readonly consumer: Text;
+      readonly id: EntryId;
+      readonly atMs: number;
+      readonly deliveries: number;
+    }
   | ({
       readonly does: "claim-idle";
       readonly first: EntryId;

@@ -85,8 +85,9 @@ export class Collections {
   stagedBytes = 0;
   /** See `SystemSpace`, and `lagOf` in ../formats/job-state.ts. */
   pausedMs = 0;
-  /** Follows the feature of this name. */
+  /** These follow the features of their names. */
   hasWholeNameOrder = false;
+  hasExactQueues = false;
   /** At most the packed size of the leftovers: those from a snapshot are not counted. */
   #leftoverBytes = 0;
   /** The log index of the current entry. */

@@ -16,6 +16,8 @@ import { mayBeCrowded } from "../limits/stream-limits.ts";
 export class QueueIndex {
   readonly #keys = new OrderedMap<true>();
   readonly #crowded = new Set<ByteString>();
+  /** The queues that have, or once had, lanes or limits. A leader visits them in this order. */
+  readonly limited = new Set<ByteString>();
   /** Where the search continues among heads that came from a snapshot or an engine's file. */
   #unsearched: ByteString | undefined;
 
@@ -36,6 +38,7 @@ export class QueueIndex {
   note(key: ByteRange, head: Head): void {
     if (!hasGroups(head)) return;
     this.#keys.set(textOf(key), true);
+    if (head.stream?.hasLanes === true) this.limited.add(textOf(key));
     if (mayBeCrowded(head)) this.#crowded.add(textOf(key));
   }
 
@@ -46,6 +49,7 @@ export class QueueIndex {
 
   remove(key: ByteString): void {
     this.#keys.delete(key);
+    this.limited.delete(key);
   }
 
   /** Examines up to `headsMax` further heads. */

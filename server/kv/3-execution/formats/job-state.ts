@@ -5,6 +5,7 @@
  * of the stream keeps them.
  */
 import type { ByteString } from "../../1-store/records/record.ts";
+import type { GroupState } from "./stream-records.ts";
 
 export const QUEUE_GROUP = "workers";
 
@@ -36,8 +37,8 @@ export function jobStateOf(consumer: ByteString): JobState {
  * How far the stored time of a pending entry is behind its cluster time. A delayed job has a date.
  * All other times are stored as uptime, so that a pause takes no job from its worker.
  */
-export function lagOf(state: JobState, pausedMs: number): number {
-  return state === "delayed" ? 0 : pausedMs;
+export function lagOf(state: JobState, pausedMs: number, { clock }: GroupState): number {
+  return state === "delayed" ? 0 - (clock?.leadMs ?? 0) : pausedMs;
 }
 
 /** Far above any revision, and with any visibility still within the six bytes of a receipt. */

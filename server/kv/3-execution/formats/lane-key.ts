@@ -6,15 +6,23 @@
  *     4 | group 4 | 7 | number 6        when a job of the queue started, while a rate applies
  *     4 | group 4 | 8 | name            a lane
  *     4 | group 4 | 9 | lane | number 6     when a job of the lane started
- *     4 | group 4 | 10 | lane | state 1 | time 6 | id 16     a job
+ *     4 | group 4 | 10 | lane | state 1 | time 6 | id 16     a job; for a new one, when it came
  *     4 | group 4 | 11 | time 6 | revision 6 | number 6 | name     the turn of a lane
- *     4 | group 4 | 12 | time 6 | name  when an empty lane may be removed
+ *     4 | group 4 | 12 | time 6 | name  when a lane has outdated records
+ *
+ * From level 14 on:
+ *
+ *     4 | group 4 | 13 | id 16          the slot that a cancelled job keeps
+ *     4 | group 4 | 14 | time 6 | id 16     the same by its deadline
+ *     4 | group 4 | 15 | lane | time 6 | id 16     the same by its lane
+ *     4 | group 4 | 16 | name           a lane whose cancelled jobs are not all deleted
  */
 import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
 import { writeBytes } from "../../1-store/bytes/bytes.ts";
 import { latin1Of } from "../../1-store/bytes/latin1.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import type { KeyRange } from "../../1-store/records/record-store.ts";
+import type { EntryId } from "../../2-commands/command/stream-operation.ts";
 import { setUint48, uint48At } from "../numbers/big-endian.ts";
 import { type CollectionId, rangeWithPrefix } from "./element-key.ts";
 import { LANE_STATES, type LaneState, type Place, type Turn } from "./lane-records.ts";
@@ -79,7 +87,30 @@ export class LaneKeys {
     return key;
   }
 
-  all(part: "lane" | "turn" | "sweep"): KeyRange {
+  slot(id: EntryId): ByteRange {
+    return this.#key("slot", id);
+  }
+
+  /** Without a name, the key is among those of the whole queue. */
+  slotByTime(name: ByteString | undefined, time: number, id: EntryId): ByteRange {
+    const key =
+      name === undefined
+        ? this.#key("queueSlot", id, NUMBER_BYTES)
+        : this.#ofLane("laneSlot", name, NUMBER_BYTES, id);
+    setUint48(key.bytes, key.to - id.length - NUMBER_BYTES, atMost(time));
+    return key;
+  }
+
+  slotsOf(name: ByteString | undefined): KeyRange {
+    if (name === undefined) return rangeWithPrefix(this.#key("queueSlot", ""));
+    return rangeWithPrefix(this.#ofLane("laneSlot", name, 0, ""));
+  }
+
+  cancelled(name: ByteString): ByteRange {
+    return this.#key("cancelled", name);
+  }
+
+  all(part: "lane" | "turn" | "sweep" | "cancelled"): KeyRange {
     return rangeWithPrefix(this.#key(part, ""));
   }
 

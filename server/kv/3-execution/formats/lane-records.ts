@@ -31,6 +31,15 @@ export interface QueueRecord extends Gate {
   indexedUpTo: EntryId;
   /** From this name on, the lanes have turns from before the last change of `eachLane`. */
   staleFrom: ByteString | undefined;
+  /** The number of slots that cancelled jobs keep. */
+  keptSlots: number;
+}
+
+/** A job that was cancelled while it ran counts as running until `time`, which is uptime. */
+export interface KeptSlot {
+  readonly lane: ByteString;
+  readonly time: number;
+  readonly receipt: number;
 }
 
 /** Where a job is in its lane's index. `time` is the stored one, and 0 for a new job. */
@@ -53,12 +62,19 @@ export interface LaneRecord extends Gate {
   /** The number of records in the index. A claim whose deadline has passed is still `claimed`. */
   readonly sizes: Record<LaneState, number>;
   turn: Turn | undefined;
-  /** The time in the key that has an empty lane examined again; 0 without one. */
+  /** The time in the key that has the lane examined again; 0 without one. */
   sweepAt: number;
   /** The jobs up to this id are being cancelled; "" if none are. */
   cancelledUpTo: EntryId;
   /** The position in the index before which no such job is left. */
   cancelledBefore: ByteString;
+  /** How many pending jobs came after the cancellation. None of them has started. */
+  laterJobs: number;
+  /** The cancelled jobs that no result has counted yet, and when that number is dropped. */
+  uncounted: number;
+  uncountedUntil: number;
+  /** Not stored: whether jobs were being cancelled before the current operation. */
+  readonly wasCancelling: boolean;
   /** Not stored: the lane's only claim, if the current operation has made that claim. */
   onlyClaim: Place | undefined;
 }
@@ -67,17 +83,19 @@ export interface LaneRecord extends Gate {
 export const LANE_RECORD_BYTES = 80;
 const FOREVER = 2 ** 48;
 const ORDERED = [undefined, false, true];
-/** A record has fewer than 20 numbers, of at most eight bytes each. */
-const NUMBERS_BYTES_MAX = 20 * 8;
+/** A record has fewer than 24 numbers, of at most eight bytes each. */
+const NUMBERS_BYTES_MAX = 24 * 8;
 const NO_VALUE = wholeOf(Buffer.alloc(0));
 
 export function queueToBytes(queue: QueueRecord): ByteRange {
   const { eachLane, indexedUpTo, staleFrom } = queue;
-  const writer = new Writer(queue, indexedUpTo.length + (staleFrom?.length ?? 0));
+  const writer = new Writer(indexedUpTo.length + (staleFrom?.length ?? 0));
+  writer.gate(queue);
   writer.limits(eachLane);
   writer.text(indexedUpTo);
   writer.number(staleFrom === undefined ? 0 : 1);
   if (staleFrom !== undefined) writer.text(staleFrom);
+  if (queue.keptSlots > 0) writer.number(queue.keptSlots);
   return writer.written;
 }
 
@@ -93,12 +111,14 @@ export function queueIn(value: ByteRange | undefined): QueueRecord {
     eachLane: reader.limits(),
     indexedUpTo: reader.text(),
     staleFrom: reader.number() === 0 ? undefined : reader.text(),
+    keptSlots: reader.number(),
   };
 }
 
 export function laneToBytes(lane: LaneRecord): ByteRange {
   const { sizes, turn, cancelledUpTo, cancelledBefore } = lane;
-  const writer = new Writer(lane, cancelledUpTo.length + cancelledBefore.length);
+  const writer = new Writer(cancelledUpTo.length + cancelledBefore.length);
+  writer.gate(lane);
   writer.number(sizes.claimed);
   writer.number(sizes.delivered);
   writer.number(sizes.retried);
@@ -108,13 +128,17 @@ export function laneToBytes(lane: LaneRecord): ByteRange {
   writer.number(lane.sweepAt);
   writer.text(cancelledUpTo);
   writer.text(cancelledBefore);
+  if (lane.laterJobs + lane.uncounted === 0) return writer.written;
+  writer.number(lane.laterJobs);
+  writer.number(lane.uncounted);
+  writer.number(lane.uncountedUntil);
   return writer.written;
 }
 
 /** Without a value, returns the record of a lane that has neither jobs nor settings. */
 export function laneIn(name: ByteString, value: ByteRange | undefined): LaneRecord {
   const reader = new Reader(value);
-  return {
+  const lane = {
     name,
     limits: reader.limits(),
     pausedUntil: reader.time(),
@@ -131,8 +155,27 @@ export function laneIn(name: ByteString, value: ByteRange | undefined): LaneReco
     sweepAt: reader.number(),
     cancelledUpTo: reader.text(),
     cancelledBefore: reader.text(),
+    laterJobs: reader.number(),
+    uncounted: reader.number(),
+    uncountedUntil: reader.number(),
     onlyClaim: undefined,
+    wasCancelling: false,
   };
+  lane.wasCancelling = lane.cancelledUpTo !== "";
+  return lane;
+}
+
+export function slotToBytes({ lane, time, receipt }: KeptSlot): ByteRange {
+  const writer = new Writer(lane.length);
+  writer.text(lane);
+  writer.number(time);
+  writer.number(receipt);
+  return writer.written;
+}
+
+export function slotIn(value: ByteRange): KeptSlot {
+  const reader = new Reader(value);
+  return { lane: reader.text(), time: reader.number(), receipt: reader.number() };
 }
 
 export function hasLimits({ concurrency, rate, ordered }: JobLimits): boolean {
@@ -152,14 +195,17 @@ export function jobsIn({ sizes }: LaneRecord): number {
   return sizes.claimed + sizes.delivered + sizes.retried + sizes.delayed + sizes.new;
 }
 
-/** Begins with the fields that the queue and a lane share. All numbers are varints. */
+/** All numbers are varints. */
 class Writer {
   readonly #room: ByteRange;
   #at: number;
 
-  constructor({ limits, pausedUntil, firstStart, nextStart }: Gate, textBytes: number) {
+  constructor(textBytes: number) {
     this.#room = newRange(NUMBERS_BYTES_MAX + textBytes);
     this.#at = this.#room.from;
+  }
+
+  gate({ limits, pausedUntil, firstStart, nextStart }: Gate): void {
     this.limits(limits);
     this.number(Math.min(pausedUntil, FOREVER));
     this.number(firstStart);

@@ -8,7 +8,7 @@
  *     4 | group 4 | 3 | id 16           an entry that was delivered and not acknowledged
  *     4 | group 4 | 4 | consumer 4 | id 16     the same, by consumer
  *     4 | group 4 | 5 | state 1 | time 6 | id 16     the same by time, if the group is a queue's
- *     4 | group 4 | 6 to 12 | …         the lanes of a queue (lane-key.ts)
+ *     4 | group 4 | 6 to 16 | …         the lanes of a queue (lane-key.ts)
  */
 
 import { LIMITS } from "../../../../clients/contract.ts";
@@ -38,7 +38,19 @@ import { atMost, type GroupState, groupIn } from "./stream-records.ts";
 const ID_BYTES = 16;
 const TIME_BYTES = 6;
 const ORDINAL_BYTES = 4;
-const LANE_PARTS = { queue: 6, queueStart: 7, lane: 8, start: 9, job: 10, turn: 11, sweep: 12 };
+const LANE_PARTS = {
+  queue: 6,
+  queueStart: 7,
+  lane: 8,
+  start: 9,
+  job: 10,
+  turn: 11,
+  sweep: 12,
+  slot: 13,
+  queueSlot: 14,
+  laneSlot: 15,
+  cancelled: 16,
+};
 const PARTS = { consumer: 1, name: 2, delivery: 3, owned: 4, timed: 5, ...LANE_PARTS } as const;
 export type LanePart = keyof typeof LANE_PARTS;
 type Part = keyof typeof PARTS;

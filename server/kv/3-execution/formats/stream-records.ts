@@ -42,7 +42,27 @@ export interface GroupState {
   readonly variableBytes: number;
   /** Only in the group of a queue, from feature level 7 on. */
   readonly order: TimeOrder | undefined;
+  /** Only in the group of a queue, from feature level 14 on. */
+  readonly clock: QueueClock | undefined;
 }
+
+/** What relates the dates of a queue's jobs to cluster time (docs/design/queues.md). */
+interface QueueClock {
+  /** The entries up to this id had been added by the cluster time `addedBy`. */
+  readonly addedUpTo: EntryId;
+  readonly addedBy: number;
+  /** How far dates are ahead of cluster time; Infinity until the first job with a date. */
+  readonly offsetMs: number;
+  /** Is added to the stored times of delayed jobs, which may be older than the cluster. */
+  readonly leadMs: number;
+}
+
+export const NEW_CLOCK: QueueClock = {
+  addedUpTo: ZERO_ID,
+  addedBy: 0,
+  offsetMs: Number.POSITIVE_INFINITY,
+  leadMs: 0,
+};
 
 /** The index by time is built in steps, since a group may already have many pending entries. */
 interface TimeOrder {
@@ -60,6 +80,7 @@ export const NEW_GROUP: GroupState = {
   consumersMade: 0,
   variableBytes: 0,
   order: undefined,
+  clock: undefined,
 };
 
 export interface ConsumerState {
@@ -87,6 +108,9 @@ const NUMBER_BYTES = 6;
 const ORDINAL_BYTES = 4;
 export const STREAM_STATE_BYTES = 2 * ID_BYTES + 2 * NUMBER_BYTES + 2 * ORDINAL_BYTES;
 export const GROUP_BYTES = ID_BYTES + 2 * NUMBER_BYTES + 4 * ORDINAL_BYTES;
+/** The optional parts of a group's record. Its length tells which of them it has. */
+const ORDER_BYTES = NUMBER_BYTES + ID_BYTES;
+const CLOCK_BYTES = ID_BYTES + 2 * NUMBER_BYTES + Float64Array.BYTES_PER_ELEMENT;
 const CONSUMER_BYTES = ORDINAL_BYTES + 2 * NUMBER_BYTES;
 export const DELIVERY_BYTES = CONSUMER_BYTES;
 /** Clients choose some of the counts. Higher ones are clamped to this. */
@@ -129,8 +153,8 @@ export function streamStateAt(source: Buffer, at: number): StreamState {
 }
 
 export function groupToBytes(group: GroupState): ByteRange {
-  const { order } = group;
-  const range = newRange(GROUP_BYTES + (order === undefined ? 0 : NUMBER_BYTES + ID_BYTES));
+  const { order, clock } = group;
+  const range = newRange(GROUP_BYTES + (order ? ORDER_BYTES : 0) + (clock ? CLOCK_BYTES : 0));
   const { bytes, from } = range;
   const rest = from + ID_BYTES + 2 * NUMBER_BYTES;
   writeBytes(bytes, group.last, from);
@@ -140,6 +164,7 @@ export function groupToBytes(group: GroupState): ByteRange {
   setUint32(bytes, rest + ORDINAL_BYTES, group.consumers);
   setUint32(bytes, rest + 2 * ORDINAL_BYTES, group.consumersMade);
   setUint32(bytes, rest + 3 * ORDINAL_BYTES, group.variableBytes);
+  if (clock !== undefined) writeClock(bytes, range.to - CLOCK_BYTES, clock);
   if (order === undefined) return range;
   setUint48(bytes, from + GROUP_BYTES, order.records);
   writeBytes(bytes, order.upTo, from + GROUP_BYTES + NUMBER_BYTES);
@@ -150,6 +175,7 @@ export function groupIn({ bytes, from, to }: ByteRange): GroupState {
   const read = uint48At(bytes, from + ID_BYTES);
   const rest = from + ID_BYTES + 2 * NUMBER_BYTES;
   const at = from + GROUP_BYTES;
+  const end = to - at > ORDER_BYTES ? to - CLOCK_BYTES : to;
   return {
     last: idIn(bytes, from),
     read: read === UNKNOWN ? undefined : read,
@@ -159,9 +185,26 @@ export function groupIn({ bytes, from, to }: ByteRange): GroupState {
     consumersMade: uint32At(bytes, rest + 2 * ORDINAL_BYTES),
     variableBytes: uint32At(bytes, rest + 3 * ORDINAL_BYTES),
     order:
-      at === to
+      at === end
         ? undefined
         : { upTo: idIn(bytes, at + NUMBER_BYTES), records: uint48At(bytes, at) },
+    clock: end === to ? undefined : clockAt(bytes, end),
+  };
+}
+
+function writeClock(target: Buffer, at: number, clock: QueueClock): void {
+  writeBytes(target, clock.addedUpTo, at);
+  setUint48(target, at + ID_BYTES, clock.addedBy);
+  setUint48(target, at + ID_BYTES + NUMBER_BYTES, clock.leadMs);
+  target.writeDoubleBE(clock.offsetMs, at + ID_BYTES + 2 * NUMBER_BYTES);
+}
+
+function clockAt(source: Buffer, at: number): QueueClock {
+  return {
+    addedUpTo: idIn(source, at),
+    addedBy: uint48At(source, at + ID_BYTES),
+    offsetMs: source.readDoubleBE(at + ID_BYTES + 2 * NUMBER_BYTES),
+    leadMs: uint48At(source, at + ID_BYTES + NUMBER_BYTES),
   };
 }
 

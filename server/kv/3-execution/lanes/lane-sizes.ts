@@ -9,6 +9,7 @@ import { LaneKeys } from "../formats/lane-key.ts";
 import { jobsIn, LANE_RECORD_BYTES } from "../formats/lane-records.ts";
 import { ZERO_ID } from "../formats/stream-id.ts";
 import { queueGroupOf } from "../formats/stream-key.ts";
+import { NEW_GROUP, numberToBytes } from "../formats/stream-records.ts";
 import { LaneView } from "./lane-view.ts";
 
 const KEYS = new LaneKeys({ revision: 0, ordinal: 0 }, 0);
@@ -16,6 +17,7 @@ const KEYS = new LaneKeys({ revision: 0, ordinal: 0 }, 0);
 const QUEUE_BYTES = recordBytes(lengthOf(KEYS.queue), LANE_RECORD_BYTES);
 const JOB_BYTES = recordBytes(lengthOf(KEYS.job("", { state: "new", time: 0, id: ZERO_ID })), 0);
 const TURN_BYTES = recordBytes(lengthOf(KEYS.turn("", { time: 0, revision: 0, number: 0 })), 0);
+const TIME_BYTES = lengthOf(numberToBytes(0));
 
 /** The size of a job's record in the index. */
 export function indexBytes(lane: ByteString): number {
@@ -27,10 +29,10 @@ function laneBytes(lane: ByteString): number {
   return QUEUE_BYTES + TURN_BYTES + 2 * lane.length;
 }
 
-function viewOf(collections: Collections, head: Head | undefined): LaneView | undefined {
+export function laneViewOf(collections: Collections, head: Head | undefined): LaneView | undefined {
   if (head?.stream?.hasLanes !== true) return undefined;
-  const number = queueGroupOf(collections.elements, head.id)?.number ?? 0;
-  return new LaneView(collections, head.id, number, { time: 0, wallMs: 0 });
+  const group = queueGroupOf(collections.elements, head.id) ?? NEW_GROUP;
+  return new LaneView(collections, head.id, group, { time: 0, wallMs: 0 });
 }
 
 /** `mayBegin`: a job that names a lane gives the queue an index. */
@@ -41,10 +43,11 @@ export function bytesAddedInLanes(
   mayBegin: boolean,
 ): number {
   const name = laneOf(entry);
-  const view = viewOf(collections, head);
+  const view = laneViewOf(collections, head);
   if (view === undefined || view.queue.indexedUpTo === "")
     return mayBegin && name !== "" ? QUEUE_BYTES + laneBytes(name) + indexBytes(name) : 0;
-  return indexBytes(name) + (jobsIn(view.lane(name)) > 0 ? 0 : laneBytes(name));
+  const ofTime = collections.hasExactQueues ? TIME_BYTES : 0;
+  return indexBytes(name) + ofTime + (jobsIn(view.lane(name)) > 0 ? 0 : laneBytes(name));
 }
 
 /** The least that the deletion of a job frees. */
@@ -54,6 +57,6 @@ export function bytesFreedInLanes(
   id: ByteString,
   entry: ByteRange,
 ): number {
-  const upTo = viewOf(collections, head)?.queue.indexedUpTo ?? "";
+  const upTo = laneViewOf(collections, head)?.queue.indexedUpTo ?? "";
   return id > upTo ? 0 : indexBytes(laneOf(entry));
 }

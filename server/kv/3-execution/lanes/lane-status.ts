@@ -12,7 +12,7 @@ export interface Hold {
    * each of their lanes is held.
    */
   readonly reason: "pause" | "rate" | "concurrency" | "order" | "lanes";
-  /** When this hold ends without any write; Infinity for a pause until `resume`. */
+  /** When this hold ends without any write; Infinity if only a write can end it. */
   readonly until: number;
 }
 
@@ -33,10 +33,13 @@ export interface LaneSettings extends Settings {
   readonly name: ByteString;
 }
 
-export interface LaneStatus extends LaneSettings {
+export interface StateCounts {
   readonly waiting: number;
   readonly delayed: number;
   readonly claimed: number;
+}
+
+export interface LaneStatus extends LaneSettings, StateCounts {
   /** The holds of the whole queue are not repeated here. */
   readonly hold: Hold | undefined;
 }

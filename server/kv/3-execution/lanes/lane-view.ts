@@ -1,14 +1,16 @@
 /**
  * Reads the lanes of a queue, and computes when their jobs may start (docs/design/queues.md).
- * Running jobs are the claims whose deadline has not come, so a slot cannot leak.
+ * Running jobs are the claims and the kept slots whose deadline has not come, and the jobs of Redis
+ * consumers until a claim takes them over. So a slot cannot leak.
  */
 import { assert } from "../../../../raft/index.ts";
-import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
+import { type ByteRange, lengthOf } from "../../1-store/bytes/byte-range.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import type { KeyRange, RecordStore } from "../../1-store/records/record-store.ts";
 import type { JobLimits } from "../../2-commands/command/queue-operation.ts";
 import type { EntryId, StreamTime } from "../../2-commands/command/stream-operation.ts";
-import type { CollectionId } from "../formats/element-key.ts";
+import { type CollectionId, keyBehind } from "../formats/element-key.ts";
+import { lagOf } from "../formats/job-state.ts";
 import { LaneKeys, laneInKey, type Timed, turnInKey } from "../formats/lane-key.ts";
 import {
   type LaneRecord,
@@ -18,14 +20,15 @@ import {
   type QueueRecord,
   queueIn,
 } from "../formats/lane-records.ts";
-import { millisecondsOf } from "../formats/stream-id.ts";
-import { entryInKey, timedAfter, timeInKey } from "../formats/stream-key.ts";
-import { numberIn } from "../formats/stream-records.ts";
-import type { Hold } from "./lane-status.ts";
+import { LAST_ID, millisecondsOf } from "../formats/stream-id.ts";
+import { entryInKey, timedAfter, timedUntil, timeInKey } from "../formats/stream-key.ts";
+import { type GroupState, numberIn } from "../formats/stream-records.ts";
+import type { Hold, StateCounts } from "./lane-status.ts";
 
 export interface LaneStores {
   readonly elements: Pick<RecordStore, "count" | "find" | "nth" | "scan">;
   readonly pausedMs: number;
+  readonly hasExactQueues: boolean;
 }
 
 export interface LaneJob {
@@ -46,14 +49,14 @@ export class LaneView {
   readonly keys: LaneKeys;
   readonly #stores: LaneStores;
   readonly #id: CollectionId;
-  readonly #group: number;
+  readonly #group: GroupState;
 
-  constructor(stores: LaneStores, id: CollectionId, group: number, now: StreamTime) {
+  constructor(stores: LaneStores, id: CollectionId, group: GroupState, now: StreamTime) {
     this.#stores = stores;
     this.#id = id;
     this.#group = group;
     this.now = now;
-    this.keys = new LaneKeys(id, group);
+    this.keys = new LaneKeys(id, group.number);
     this.queue = queueIn(stores.elements.find(this.keys.queue)?.valueBytes);
   }
 
@@ -65,6 +68,11 @@ export class LaneView {
   names(limit: number, from = ""): ByteString[] {
     const { end } = this.keys.all("lane");
     return this.first({ start: this.keys.lane(from), end }, limit, laneInKey);
+  }
+
+  /** The names of the lanes whose cancelled jobs are not all deleted. */
+  cancelling(limit: number): ByteString[] {
+    return this.first(this.keys.all("cancelled"), limit, laneInKey);
   }
 
   /** Reads the first keys of a range. */
@@ -104,26 +112,72 @@ export class LaneView {
     const { concurrency } = this.limitsOf(gate);
     if (concurrency === undefined) return 0;
     const { elements, pausedMs } = this.#stores;
-    const count = gate.name === undefined ? elements.count(this.#running) : gate.sizes.claimed;
-    return count < concurrency ? 0 : this.#timeOfClaim(gate, count - concurrency) + pausedMs;
+    const slots = concurrency - this.#deliveredIn(gate);
+    if (slots <= 0) return Infinity;
+    const claims = gate.name === undefined ? elements.count(this.#running) : gate.sizes.claimed;
+    const kept = this.queue.keptSlots === 0 ? 0 : elements.count(this.keys.slotsOf(gate.name));
+    if (claims + kept < slots) return 0;
+    const ofClaims = { size: claims, at: (place: number) => this.#timeOfClaim(gate, place) };
+    const ofKept = {
+      size: kept,
+      at: (place: number) => this.#timeIn(this.keys.slotsOf(gate.name), place),
+    };
+    return nthLatest(ofClaims, ofKept, slots) + pausedMs;
+  }
+
+  /** The number of jobs of Redis consumers that have a slot. */
+  #deliveredIn(gate: LaneRecord | QueueRecord): number {
+    if (!this.#stores.hasExactQueues) return 0;
+    if (gate.name !== undefined) return gate.sizes.delivered;
+    return this.#stores.elements.count(
+      timedUntil(this.#id, this.#group.number, "delivered", Infinity),
+    );
   }
 
   #timeOfClaim(gate: LaneRecord | QueueRecord, place: number): number {
     if (gate.name !== undefined && gate.onlyClaim !== undefined) return gate.onlyClaim.time;
     const claims = gate.name === undefined ? this.#running : this.keys.jobsIn(gate.name, "claimed");
-    const record = this.#stores.elements.nth(claims, place);
-    assert(record !== undefined, "a claim that is counted has a record");
+    return this.#timeIn(claims, place);
+  }
+
+  #timeIn(range: KeyRange, place: number): number {
+    const record = this.#stores.elements.nth(range, place);
+    assert(record !== undefined, "a slot that is counted has a record");
     return timeInKey(record.key);
   }
 
   get freeSlots(): number {
     const { concurrency } = this.queue.limits;
     if (concurrency === undefined) return Infinity;
-    return Math.max(0, concurrency - this.#stores.elements.count(this.#running));
+    const { elements } = this.#stores;
+    const { keptSlots } = this.queue;
+    const kept = keptSlots === 0 ? 0 : keptSlots - elements.count(this.endedSlots(this.now.time));
+    const running = elements.count(this.#running) + kept + this.#deliveredIn(this.queue);
+    return Math.max(0, concurrency - running);
+  }
+
+  /** The kept slots whose deadline has come by this cluster time. */
+  endedSlots(time: number): KeyRange {
+    const last = this.keys.slotByTime(
+      undefined,
+      Math.max(0, time - this.#stores.pausedMs),
+      LAST_ID,
+    );
+    return { ...this.keys.slotsOf(undefined), end: keyBehind(last) };
+  }
+
+  /** The lanes that have outdated records by this cluster time. */
+  dueSweeps(time: number): KeyRange {
+    return { ...this.keys.all("sweep"), end: this.keys.sweep("", time + 1) };
   }
 
   get #running(): KeyRange {
-    return timedAfter(this.#id, this.#group, "claimed", this.now.time - this.#stores.pausedMs);
+    return timedAfter(
+      this.#id,
+      this.#group.number,
+      "claimed",
+      this.now.time - this.#stores.pausedMs,
+    );
   }
 
   /** From when on neither a pause nor a limit prevents a start. */
@@ -164,9 +218,22 @@ export class LaneView {
     let next: LaneJob | undefined;
     for (const state of states) {
       const job = this.#firstJob(lane, state);
-      if (job !== undefined && (next === undefined || job.since < next.since)) next = job;
+      if (job !== undefined && (next === undefined || this.#precedes(job, next))) next = job;
     }
     return next;
+  }
+
+  #precedes(job: LaneJob, other: LaneJob): boolean {
+    if (!this.#stores.hasExactQueues) return job.since < other.since;
+    if (job.since === other.since) return job.id < other.id;
+    // A new job was due before any later one was added, whatever a clock says.
+    const [earlier, later] = job.id < other.id ? [job, other] : [other, job];
+    return (earlier.state === "new" || earlier.since < later.since) === (earlier === job);
+  }
+
+  /** When the first job of a lane is due, whether or not that job may start. */
+  firstDue(lane: LaneRecord): number {
+    return Math.min(...STARTABLE.map((state) => this.#firstJob(lane, state)?.since ?? Infinity));
   }
 
   /** The next job of a lane, unless only new jobs can start. */
@@ -174,8 +241,36 @@ export class LaneView {
     return this.nextJob(lane, this.#isBound(lane) ? STARTED : PENDING);
   }
 
-  /** How many of the lane's jobs in this state are due. */
-  countDue({ name, sizes }: LaneRecord, state: LaneState): number {
+  /** Counts all jobs of a lane, also the cancelled ones that are not deleted yet. */
+  countAll(lane: LaneRecord): StateCounts {
+    return this.#count(lane, lane.sizes.new, lane.sizes.delayed);
+  }
+
+  /**
+   * The index does not tell which of the delayed jobs that are due came after the cancellation.
+   * They all count as cancelled as far as possible, so that no cancelled job counts as waiting.
+   */
+  countCancelled(lane: LaneRecord): StateCounts {
+    const { name, sizes, cancelledUpTo: id, laterJobs } = lane;
+    if (id === "") return { waiting: 0, delayed: 0, claimed: 0 };
+    const end = keyBehind(this.keys.job(name, { state: "new", time: 0, id }));
+    const unread = this.#stores.elements.count({ ...this.keys.jobsIn(name, "new"), end });
+    return this.#count(lane, unread, Math.max(0, sizes.delayed - laterJobs));
+  }
+
+  #count(lane: LaneRecord, unread: number, delayed: number): StateCounts {
+    const { sizes } = lane;
+    const overdue = this.#countDue(lane, "claimed");
+    const ready =
+      this.#countDue(lane, "retried") + Math.min(delayed, this.#countDue(lane, "delayed"));
+    return {
+      waiting: unread + overdue + ready,
+      delayed: sizes.retried + delayed - ready,
+      claimed: sizes.claimed + sizes.delivered - overdue,
+    };
+  }
+
+  #countDue({ name, sizes }: LaneRecord, state: LaneState): number {
     if (sizes[state] === 0) return 0;
     const end = this.keys.job(name, {
       state,
@@ -192,7 +287,8 @@ export class LaneView {
 
   /** Whether the lane is ordered, and a job that it has started still exists. */
   #isBound(lane: LaneRecord): boolean {
-    return lane.sizes.claimed + lane.sizes.retried > 0 && this.limitsOf(lane).ordered === true;
+    const started = lane.sizes.claimed + lane.sizes.retried + this.#deliveredIn(lane);
+    return started > 0 && this.limitsOf(lane).ordered === true;
   }
 
   #statesOf(lane: LaneRecord): readonly LaneState[] {
@@ -204,7 +300,16 @@ export class LaneView {
     if (state === "claimed" && onlyClaim !== undefined) return this.#jobAt(onlyClaim);
     const read = (key: ByteRange) =>
       this.#jobAt({ state, time: timeInKey(key), id: entryInKey(key) });
-    return this.first(this.keys.jobsIn(name, state), 1, read)[0];
+    const [job] = this.first(this.keys.jobsIn(name, state), 1, read);
+    const addedAt = job?.state === "new" ? this.addedAt(name, job.id) : undefined;
+    return job && addedAt !== undefined ? { ...job, since: addedAt } : job;
+  }
+
+  /** When a new job was added, in cluster time; undefined if only its id tells. */
+  addedAt(name: ByteString, id: EntryId): number | undefined {
+    if (!this.#stores.hasExactQueues) return undefined;
+    const record = this.#stores.elements.find(this.keys.job(name, { state: "new", time: 0, id }));
+    return record && lengthOf(record.valueBytes) > 0 ? numberIn(record.valueBytes) : undefined;
   }
 
   #jobAt({ state, time, id }: Place): LaneJob {
@@ -215,8 +320,27 @@ export class LaneView {
     return { id, state, since };
   }
 
-  /** See `lagOf` in job-state.ts. */
   #lagOf(state: LaneState): number {
-    return state === "claimed" ? this.#stores.pausedMs : 0;
+    return lagOf(state === "claimed" ? state : "delayed", this.#stores.pausedMs, this.#group);
   }
+}
+
+/** Times in ascending order. */
+interface Times {
+  readonly size: number;
+  readonly at: (place: number) => number;
+}
+
+/** Finds the nth latest time of two lists, by a binary search for the share of the first list. */
+function nthLatest(first: Times, second: Times, nth: number): number {
+  const latest = ({ size, at }: Times, count: number) =>
+    count === 0 ? Infinity : at(size - count);
+  let low = Math.max(0, nth - second.size);
+  let high = Math.min(nth, first.size);
+  while (low < high) {
+    const share = Math.ceil((low + high) / 2);
+    if (latest(first, share) >= latest(second, nth - share + 1)) low = share;
+    else high = share - 1;
+  }
+  return Math.min(latest(first, low), latest(second, nth - low));
 }

@@ -19,15 +19,18 @@ import {
   areSameLimits,
   hasLimits,
   jobsIn,
+  type KeptSlot,
   type LaneRecord,
   laneToBytes,
   type Place,
   type QueueRecord,
   queueToBytes,
+  slotIn,
+  slotToBytes,
 } from "../formats/lane-records.ts";
-import { LAST_ID, ZERO_ID } from "../formats/stream-id.ts";
+import { LAST_ID, millisecondsOf, ZERO_ID } from "../formats/stream-id.ts";
 import { deliveryKey, entryInKey, entryKey } from "../formats/stream-key.ts";
-import { numberToBytes } from "../formats/stream-records.ts";
+import { NEW_CLOCK, numberToBytes } from "../formats/stream-records.ts";
 import { nameOfConsumer, type OpenGroup } from "../streams/open-group.ts";
 import type { OpenStream } from "../streams/open-stream.ts";
 import { LaneView } from "./lane-view.ts";
@@ -37,6 +40,8 @@ const NOTHING = wholeOf(Buffer.alloc(0));
 const STEP_BYTES = 4 * 1024 * 1024;
 /** Each operation removes this many outdated records, and two for each that it may have added. */
 const SWEPT_MIN = 16;
+/** How long the caller of a cancellation has for its next step, which counts the further jobs. */
+const UNCOUNTED_MS = 600_000;
 
 type Group = Pick<OpenGroup, "state" | "deliveryOf">;
 
@@ -57,7 +62,7 @@ export class OpenLanes {
     this.#stream = stream;
     this.#group = group;
     this.#revision = revision;
-    this.view = new LaneView(stream, stream.id, group.state.number, now);
+    this.view = new LaneView(stream, stream.id, group.state, now);
   }
 
   get isChanged(): boolean {
@@ -140,7 +145,11 @@ export class OpenLanes {
     this.changing();
     const isCut = ids.length === limit || bytes >= STEP_BYTES;
     queue.indexedUpTo = (isCut ? ids.at(-1) : undefined) ?? LAST_ID;
-    for (const job of ids) this.enter(job);
+    for (const job of ids) {
+      const lane = this.enter(job);
+      if (lane !== undefined && this.#stream.hasExactQueues && job <= lane.cancelledUpTo)
+        this.#noteUncounted(lane, 1);
+    }
     return ids.length;
   }
 
@@ -150,21 +159,41 @@ export class OpenLanes {
     if (lane === undefined || place === undefined) return undefined;
     this.#stream.remove(this.view.keys.job(lane.name, place), true);
     lane.sizes[place.state] -= 1;
+    if (this.#isLater(lane, place)) lane.laterJobs = Math.max(0, lane.laterJobs - 1);
     if (place.state === "claimed") lane.onlyClaim = undefined;
     this.#changed.add(lane);
     return lane;
   }
 
-  enter(id: EntryId, lane = this.laneOfJob(id)): void {
+  /** The opposite of `leave`. `isAdded`: the job is new in this operation. */
+  enter(id: EntryId, lane = this.laneOfJob(id), isAdded = false): LaneRecord | undefined {
     const place = lane && this.placeOf(id);
-    if (lane === undefined || place === undefined) return;
-    const key = this.view.keys.job(lane.name, place);
-    this.#stream.put(key, NOTHING);
+    if (lane === undefined || place === undefined) return undefined;
+    const { keys, now } = this.view;
+    const key = keys.job(lane.name, place);
+    const hasTime =
+      place.state === "new" &&
+      this.#stream.hasExactQueues &&
+      (isAdded || millisecondsOf(id) > now.wallMs);
+    this.#stream.put(key, hasTime ? numberToBytes(this.#addedBy(id, isAdded)) : NOTHING);
     lane.sizes[place.state] += 1;
+    if (this.#isLater(lane, place)) lane.laterJobs += 1;
     if (place.state === "claimed") lane.onlyClaim = lane.sizes.claimed === 1 ? place : undefined;
     if (id <= lane.cancelledUpTo && positionIn(key) < lane.cancelledBefore)
       lane.cancelledBefore = positionIn(key);
     this.#changed.add(lane);
+    return lane;
+  }
+
+  #addedBy(id: EntryId, isAdded: boolean): number {
+    const { addedUpTo, addedBy } = this.#group.state.clock ?? NEW_CLOCK;
+    return !isAdded && id <= addedUpTo ? addedBy : this.view.now.time;
+  }
+
+  #isLater({ cancelledUpTo }: LaneRecord, { id, state }: Place): boolean {
+    return (
+      cancelledUpTo !== "" && id > cancelledUpTo && state !== "new" && this.#stream.hasExactQueues
+    );
   }
 
   /** Keeps the index right while `change` deletes these jobs or changes their deliveries. */
@@ -200,6 +229,61 @@ export class OpenLanes {
     const name = nameOfConsumer(this.#stream, this.#stream.id, this.#group.state.number, consumer);
     this.#consumers.set(consumer, name);
     return name;
+  }
+
+  // ---- Cancellations ---------------------------------------------------------------------------
+
+  /** Cancels the jobs that a lane has now. Later steps delete them. */
+  cancelLane(name: ByteString): void {
+    this.beginIndex();
+    const lane = this.changing(name);
+    if (this.#stream.hasExactQueues) {
+      const { waiting, delayed, claimed } = this.view.countCancelled(lane);
+      if (lane.cancelledUpTo === "") lane.uncounted = 0;
+      this.#noteUncounted(lane, jobsIn(lane) - waiting - delayed - claimed);
+    }
+    lane.cancelledUpTo = this.#stream.state.last;
+    lane.cancelledBefore = "";
+    lane.laterJobs = 0;
+  }
+
+  #noteUncounted(lane: LaneRecord, jobs: number): void {
+    lane.uncounted += jobs;
+    lane.uncountedUntil = this.view.now.time + UNCOUNTED_MS;
+  }
+
+  /** Returns the number of cancelled jobs that no earlier call has returned. */
+  takeUncounted({ name, uncounted }: LaneRecord): number {
+    if (uncounted > 0) this.changing(name).uncounted = 0;
+    return uncounted;
+  }
+
+  /** Lets a running job that is cancelled keep its slot, if a limit counts that slot. */
+  keepSlot(id: EntryId, slot: KeptSlot): void {
+    const { keys, queue } = this.view;
+    const gates = [queue, this.lane(slot.lane)];
+    if (gates.every((gate) => this.view.limitsOf(gate).concurrency === undefined)) return;
+    // XSETID lets a stream use an id again.
+    this.freeSlot(id);
+    this.#stream.put(keys.slot(id), slotToBytes(slot));
+    for (const { name } of gates) this.#stream.put(keys.slotByTime(name, slot.time, id), NOTHING);
+    this.changing();
+    queue.keptSlots += 1;
+  }
+
+  /** Returns false if the job keeps no slot, or keeps one for another receipt. */
+  freeSlot(id: EntryId, receipt?: number): boolean {
+    const { keys, queue } = this.view;
+    const record = queue.keptSlots === 0 ? undefined : this.#stream.find(keys.slot(id));
+    const slot = record && slotIn(record.valueBytes);
+    if (slot === undefined || (receipt ?? slot.receipt) !== slot.receipt) return false;
+    this.#stream.remove(keys.slot(id), true);
+    for (const name of [undefined, slot.lane])
+      this.#stream.remove(keys.slotByTime(name, slot.time, id), true);
+    this.changing();
+    queue.keptSlots -= 1;
+    if (this.hasIndex) this.changing(slot.lane);
+    return true;
   }
 
   // ---- Starts and turns ------------------------------------------------------------------------
@@ -269,11 +353,21 @@ export class OpenLanes {
 
   // ---- Saving ----------------------------------------------------------------------------------
 
+  /** Lets `save` remove this many further outdated records. */
+  sweepMore(records: number): void {
+    this.changing();
+    this.#sweepable += records;
+  }
+
   save(): void {
     const { view } = this;
+    if (view.queue.keptSlots > 0) {
+      const ended = view.endedSlots(view.now.time);
+      for (const id of view.first(ended, this.#sweepable, entryInKey)) this.freeSlot(id);
+    }
     this.#sweepable += 2 * this.#changed.size;
     if (this.hasIndex) {
-      const due = { ...view.keys.all("sweep"), end: view.keys.sweep("", view.now.time + 1) };
+      const due = view.dueSweeps(view.now.time);
       for (const { name } of view.first(due, this.#sweepable, sweepInKey)) this.changing(name);
     }
     let hasLanes = false;
@@ -289,24 +383,41 @@ export class OpenLanes {
       lane.cancelledUpTo = "";
       lane.cancelledBefore = "";
     }
+    if (this.#stream.hasExactQueues) this.#saveCancellation(lane);
     const hasSettings = this.#forget(lane);
     this.file(lane);
-    const sweepAt = isEmpty ? this.#nextSweepOf(lane) : 0;
+    const sweepAt = this.#nextSweepOf(lane, isEmpty);
     if (sweepAt !== lane.sweepAt) {
       if (lane.sweepAt > 0) this.#stream.remove(view.keys.sweep(lane.name, lane.sweepAt), true);
       if (sweepAt > 0) this.#stream.put(view.keys.sweep(lane.name, sweepAt), NOTHING);
       lane.sweepAt = sweepAt;
     }
-    const isKept = !isEmpty || hasSettings || lane.cancelledUpTo !== "";
+    const isKept = !isEmpty || hasSettings || lane.cancelledUpTo !== "" || lane.uncounted > 0;
     if (isKept) this.#stream.put(view.keys.lane(lane.name), laneToBytes(lane));
     else this.#stream.remove(view.keys.lane(lane.name));
     return isKept;
   }
 
+  #saveCancellation(lane: LaneRecord): void {
+    const { keys, now } = this.view;
+    if (lane.uncountedUntil <= now.time) lane.uncounted = 0;
+    if (lane.cancelledUpTo !== "") this.#stream.put(keys.cancelled(lane.name), NOTHING);
+    else if (lane.wasCancelling) {
+      this.#stream.remove(keys.cancelled(lane.name));
+      lane.laterJobs = 0;
+    }
+  }
+
   /** An empty lane stays until its last start has left the window, or its rate would be reset. */
-  #nextSweepOf(lane: LaneRecord): number {
-    if (lane.firstStart < lane.nextStart)
-      return Math.max(1, this.view.endOfStart(lane, lane.nextStart - 1));
+  #nextSweepOf(lane: LaneRecord, isEmpty: boolean): number {
+    if (!isEmpty && !this.#stream.hasExactQueues) return 0;
+    if (lane.firstStart < lane.nextStart) {
+      const end = Math.max(1, this.view.endOfStart(lane, lane.nextStart - 1));
+      // A busy lane would otherwise move its sweep with each start.
+      return !isEmpty && lane.sweepAt > this.view.now.time ? Math.min(end, lane.sweepAt) : end;
+    }
+    if (!isEmpty) return 0;
+    if (lane.uncounted > 0) return lane.uncountedUntil;
     return lane.pausedUntil === Infinity ? 0 : lane.pausedUntil;
   }
 
@@ -322,7 +433,7 @@ export class OpenLanes {
       queue.indexedUpTo = "";
       queue.staleFrom = undefined;
     }
-    const isKept = hasSettings || this.hasIndex;
+    const isKept = hasSettings || this.hasIndex || queue.keptSlots > 0;
     if (!isKept) stream.remove(view.keys.queue);
     else if (this.#isQueueChanged) stream.put(view.keys.queue, queueToBytes(queue));
     if (stream.state.hasLanes !== isKept) stream.state = { ...stream.state, hasLanes: isKept };

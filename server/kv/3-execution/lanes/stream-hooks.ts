@@ -21,6 +21,7 @@ const BYPASSES: Readonly<Record<Extract<Change, { readonly group: unknown }>["do
   acknowledge: false,
   "set-pending": false,
   "set-deadline": false,
+  "set-date": false,
   "set-group": true,
   "delete-group": true,
   "delete-consumer": true,
@@ -56,10 +57,11 @@ export function changeGroup(
   // Acknowledging an entry that is not pending changes nothing, and so must write nothing.
   const pending = change.ids.filter((id) => (stateOf(id) ?? "new") !== "new");
   const started = pending.filter((id) => stateOf(id) !== "delayed");
+  const freed = change.ids.filter((id) => lanes.freeSlot(id));
   return lanes.around(pending, () => {
     const executed = execute();
     // Turns start jobs ahead of the group's last id, which would now count as new again.
     for (const id of started) if (lanes.hasIndex && stateOf(id) === "new") stream.deleteEntry(id);
-    return executed;
+    return freed.length > 0 ? { ...executed, isChanged: true } : executed;
   });
 }

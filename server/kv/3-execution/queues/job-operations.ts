@@ -16,6 +16,7 @@ import type { Allowance } from "../limits/allowance.ts";
 import type { Moment } from "../limits/moment.ts";
 import { elementsOf } from "../streams/executed.ts";
 import { PENDING_JOB_BYTES } from "../streams/open-group.ts";
+import { delayUntil } from "../streams/queue-clock.ts";
 import { entryBytes } from "../streams/stream-sizes.ts";
 import type { Grown, Usage } from "../system/usage.ts";
 import { OpenQueue } from "./open-queue.ts";
@@ -44,7 +45,9 @@ export function addJob(
   if (id === undefined) return { kind: "refused", reason: "overflow", at: 0 };
   if (keys.features.hasLanes) queue.beginLanesFor(value);
   queue.prepare(allowance);
-  const forMs = Math.min(Math.max(delayMs, atMs - moment.wallMs), LIMITS.ttlMsMax);
+  const hasDate = atMs > 0 && keys.features.hasExactQueues;
+  const untilMs = hasDate ? delayUntil(queue.group, atMs, moment) : atMs - moment.wallMs;
+  const forMs = Math.min(Math.max(delayMs, untilMs), LIMITS.ttlMsMax);
   if (forMs > 0) queue.delayNew(id, forMs);
   queue.save();
   return elementsOf(queue.stream.length, 1, [{ name: id, value: "added", score: 0 }]);
@@ -69,7 +72,7 @@ export function heldJob(keys: KeyStores, { key, receipt }: Acknowledgement): Byt
     return undefined;
   const queue = new OpenQueue(keys, key, 0, NO_MOMENT);
   return queue.group.receiptOf(receipt.id) === receipt.revision
-    ? queue.find(receipt.id)
+    ? queue.findLive(receipt.id)
     : undefined;
 }
 

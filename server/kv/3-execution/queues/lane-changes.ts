@@ -7,6 +7,7 @@ import type { OperationResult } from "../../2-commands/results/result.ts";
 import { positionIn } from "../formats/lane-key.ts";
 import { hasLimits, type LaneRecord } from "../formats/lane-records.ts";
 import { ZERO_ID } from "../formats/stream-id.ts";
+import { isPrepared } from "../lanes/lane-status.ts";
 import type { OpenLanes } from "../lanes/open-lanes.ts";
 import type { Allowance } from "../limits/allowance.ts";
 import { JOBS_PER_COMMAND } from "../limits/stream-limits.ts";
@@ -15,12 +16,14 @@ import type { Candidate } from "./candidates.ts";
 import type { OpenQueue } from "./open-queue.ts";
 
 type Change = LaneChange<ByteRange>;
-type Setting = Exclude<Change, { readonly does: "cancel" | "cancel-lane" | "index" }>;
+type Setting = Exclude<Change, { readonly does: "cancel" | "cancel-lane" | "index" | "tidy" }>;
 export type Take = (
   job: Candidate,
   value: ByteRange,
   lane?: LaneRecord,
 ) => "next" | "enough" | "left";
+
+const SWEPT_PER_TIDYING = 250;
 
 export const SETTINGS_CHANGED: OperationResult = {
   kind: "changed",
@@ -34,7 +37,7 @@ export function changeLanes(queue: OpenQueue, change: Change, allowance: Allowan
     done(count > 0, { ...elementsOf(queue.stream.length, count), isMore });
   switch (change.does) {
     case "cancel":
-      return counted(change.ids.filter((id) => queue.find(id) && queue.delete(id)).length);
+      return counted(change.ids.filter((id) => queue.findLive(id) && queue.cancel(id)).length);
     case "index":
       queue.openLanes().beginIndex();
       return queue.prepare(allowance) ? counted(0) : counted(1, true);
@@ -42,23 +45,29 @@ export function changeLanes(queue: OpenQueue, change: Change, allowance: Allowan
       const name = textOf(change.lane);
       const lanes = change.isContinued ? queue.lanes : queue.openLanes();
       if (lanes === undefined) return counted(0);
-      if (!change.isContinued) {
-        lanes.beginIndex();
-        const lane = lanes.changing(name);
-        lane.cancelledUpTo = queue.stream.state.last;
-        lane.cancelledBefore = "";
-      }
+      if (!change.isContinued) lanes.cancelLane(name);
       const lane = lanes.lane(name);
-      if (lane.cancelledUpTo === "") return counted(0);
-      if (!queue.prepare(allowance)) return counted(0, true);
-      const count = cancelSome(queue, lanes, lane);
+      const mayDelete = lane.cancelledUpTo !== "" && queue.prepare(allowance);
+      const deleted = mayDelete ? cancelSome(queue, lanes, lane) : 0;
+      const count = queue.stream.hasExactQueues ? lanes.takeUncounted(lane) : deleted;
       return counted(count, lane.cancelledUpTo !== "");
     }
+    case "tidy":
+      if (queue.lanes !== undefined) tidy(queue, queue.lanes, allowance);
+      return counted(0);
     default:
       set(queue.openLanes(), change);
       queue.prepare(allowance);
       return done(true, SETTINGS_CHANGED);
   }
+}
+
+/** Does what `QueueView.isUntidy` has found, as far as one command may. */
+function tidy(queue: OpenQueue, lanes: OpenLanes, allowance: Allowance): void {
+  const [name] = lanes.view.cancelling(1);
+  if (!isPrepared(lanes.view.queue)) queue.prepare(allowance);
+  else if (name !== undefined) cancelSome(queue, lanes, lanes.lane(name));
+  else lanes.sweepMore(SWEPT_PER_TIDYING);
 }
 
 function set(lanes: OpenLanes, change: Setting): void {
@@ -84,7 +93,7 @@ function cancelSome(queue: OpenQueue, lanes: OpenLanes, { name }: LaneRecord): n
   const rest = lanes.view.keys.jobsFrom(name, lane.cancelledBefore);
   const found = lanes.view.first(rest, JOBS_PER_COMMAND, positionIn);
   const ids = found.map((position) => position.slice(-ZERO_ID.length));
-  const count = ids.filter((id) => id <= lane.cancelledUpTo && queue.delete(id)).length;
+  const count = ids.filter((id) => id <= lane.cancelledUpTo && queue.cancel(id)).length;
   const isMore = found.length === JOBS_PER_COMMAND;
   lane.cancelledBefore = isMore ? `${found.at(-1)}\0` : "";
   if (!isMore) lane.cancelledUpTo = "";

@@ -1,8 +1,10 @@
 /** A queue while one operation changes it. Its stream and its group are created if necessary. */
 
+import { VISIBILITY_MS_DEFAULT } from "../../../../clients/contract/queue-contract.ts";
 import { type ByteRange, rangeOf } from "../../1-store/bytes/byte-range.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import { laneOf } from "../../2-commands/command/job-lane.ts";
+import type { Receipt } from "../../2-commands/command/queue-operation.ts";
 import type { EntryId } from "../../2-commands/command/stream-operation.ts";
 import type { KeyStores } from "../collections/collections.ts";
 import {
@@ -21,6 +23,7 @@ import type { Moment } from "../limits/moment.ts";
 import { JOBS_PER_COMMAND } from "../limits/stream-limits.ts";
 import { type Member, OpenGroup } from "../streams/open-group.ts";
 import { OpenStream } from "../streams/open-stream.ts";
+import { dateBacklog } from "../streams/queue-clock.ts";
 import { QueueView } from "./queue-view.ts";
 
 type Hidden = JobState | "postponed";
@@ -86,7 +89,7 @@ export class OpenQueue {
   /** Returns undefined if the stream has no ids left. */
   append(entry: ByteRange): EntryId | undefined {
     const id = this.stream.addEntry({ kind: "now" }, entry, this.#moment.wallMs);
-    if (id !== undefined) this.lanes?.enter(id, this.lanes.laneOfJob(id, entry));
+    if (id !== undefined) this.lanes?.enter(id, this.lanes.laneOfJob(id, entry), true);
     return id;
   }
 
@@ -157,8 +160,48 @@ export class OpenQueue {
     return this.stream.deleteEntry(id, entry !== undefined);
   }
 
+  /** Whether a job only waits for a step of its lane's cancellation to delete it. */
+  isCancelled(id: EntryId, entry: ByteRange): boolean {
+    const { lanes } = this;
+    if (lanes?.hasIndex !== true || !this.stream.hasExactQueues) return false;
+    return id <= lanes.lane(laneOf(entry)).cancelledUpTo;
+  }
+
+  /** Returns the entry of a job that is not cancelled. It is only valid until the next change. */
+  findLive(id: EntryId): ByteRange | undefined {
+    const entry = this.find(id);
+    return entry === undefined || this.isCancelled(id, entry) ? undefined : entry;
+  }
+
+  /** Deletes a job, which keeps its slot if it is running. Returns false without such a job. */
+  cancel(id: EntryId): boolean {
+    const { lanes } = this;
+    const place = this.stream.hasExactQueues ? lanes?.placeOf(id) : undefined;
+    if (place?.state === "claimed" || place?.state === "delivered") {
+      // The job of a Redis consumer has no deadline, and no claim will take it over now.
+      const time = place.time + (place.state === "delivered" ? VISIBILITY_MS_DEFAULT : 0);
+      const receipt = this.group.receiptOf(id) ?? 0;
+      const entry = this.find(id);
+      if (entry !== undefined && time + this.stream.pausedMs > this.#moment.time)
+        lanes?.keepSlot(id, { lane: laneOf(entry), time, receipt });
+    }
+    return this.delete(id);
+  }
+
+  /** The worker of a cancelled job has stopped, so the slot is free. Other receipts do nothing. */
+  endCancelled({ id, revision }: Receipt): void {
+    if (this.lanes === undefined || !this.stream.hasExactQueues) return;
+    const entry = this.group.receiptOf(id) === revision ? this.find(id) : undefined;
+    if (entry === undefined) this.lanes.freeSlot(id, revision);
+    else if (this.isCancelled(id, entry)) {
+      this.lanes.changing();
+      this.delete(id);
+    }
+  }
+
   save(): void {
     this.lanes?.save();
+    if (this.stream.hasExactQueues) dateBacklog(this.stream, this.group, this.#moment.time);
     this.group.save();
     this.stream.save(this.key, this.#revision, this.#moment);
   }

@@ -106,19 +106,19 @@ class QueueExecution {
       case "promote":
         return this.#promote(change);
       case "acknowledge":
-        return this.#withReceipts(change.receipts, ({ id }, entry) => queue.delete(id, entry));
+        return this.#withReceipts(change, ({ id }, entry) => queue.delete(id, entry));
       case "renew":
         return this.#withReceipts(
-          change.receipts,
+          change,
           ({ id, revision }) =>
             queue.hide(id, "claimed", change.visibilityMs, queue.deliveriesOf(id), revision),
           queue.lanes && ((id) => queue.mayRenew(id)),
         );
       case "release":
       case "fail":
-        return this.#withReceipts(change.receipts, ({ id }) => this.#release(id, change));
+        return this.#withReceipts(change, ({ id }) => this.#release(id, change));
       case "postpone":
-        return this.#withReceipts(change.receipts, ({ id }) =>
+        return this.#withReceipts(change, ({ id }) =>
           queue.delay(id, change.delayMs, Math.max(0, queue.deliveriesOf(id) - 1)),
         );
     }
@@ -199,6 +199,8 @@ class QueueExecution {
     const items: Element[] = [];
     let roomBytes = change.bytesMax;
     const { lanes } = queue;
+    if (lanes !== undefined && keys.features.hasExactQueues)
+      this.#freeIdleSlots(lanes, visibilityMs);
     let slots = Math.min(limit, lanes?.view.freeSlots ?? limit);
     const hasDeadline = hasReceipts || keys.features.hasDeadlineInEveryClaim;
     const receipt = hasReceipts ? revision : receiptOfVisibility(visibilityMs);
@@ -236,15 +238,26 @@ class QueueExecution {
     if (!queue.prepare(allowance)) return true;
     if (lanes.view.openingOf(lanes.view.queue) > moment.time) return false;
     if (!lanes.hasIndex) return this.#take(this.#candidates(change, taken), take);
-    // A turn cannot depend on a claim's visibility, so idle jobs without a deadline get one here.
-    const idle = queue.view().due(change.visibilityMs, ["delivered"]);
-    for (const id of firstOf(idle, JOBS_PER_COMMAND)) {
+    if (!queue.stream.hasExactQueues) this.#takeOverIdle(change.visibilityMs);
+    const mayMove = change.deadLetter !== undefined;
+    return takeInTurns(queue, lanes, { allowance, mayMove, limit: change.limit }, take);
+  }
+
+  /** The job of a Redis consumer has a slot, so a claim takes it over before counting slots. */
+  #freeIdleSlots({ view, hasIndex }: OpenLanes, idleMs: number): void {
+    const { limits, pausedUntil } = view.queue;
+    if (pausedUntil > view.now.time) return;
+    if (hasIndex || limits.concurrency !== undefined) this.#takeOverIdle(idleMs);
+  }
+
+  /** A turn cannot depend on a claim's visibility, so idle jobs without a deadline get one here. */
+  #takeOverIdle(idleMs: number): void {
+    const queue = this.#queue;
+    for (const id of firstOf(queue.view().due(idleMs, ["delivered"]), JOBS_PER_COMMAND)) {
       if (queue.find(id) === undefined) queue.group.release(id);
       else queue.delay(id, 0, queue.deliveriesOf(id));
       this.#isChanged = true;
     }
-    const mayMove = change.deadLetter !== undefined;
-    return takeInTurns(queue, lanes, { allowance, mayMove, limit: change.limit }, take);
   }
 
   /** With receipts, a job that failed waits behind the jobs that were added meanwhile. */
@@ -272,7 +285,11 @@ class QueueExecution {
     const view = this.#queue.view();
     let count = 0;
     let isFull = false;
-    const isMore = this.#take(oldestFirst([view.unread(), view.due()]), ({ id }) => {
+    const isMore = this.#take(oldestFirst([view.unread(), view.due()]), ({ id }, entry) => {
+      if (this.#queue.isCancelled(id, entry)) {
+        this.#queue.cancel(id);
+        return "next";
+      }
       isFull = !this.#moveBack(id, to);
       if (isFull) return "left";
       count += 1;
@@ -287,7 +304,7 @@ class QueueExecution {
     let count = 0;
     let isMore = false;
     for (const id of ids) {
-      if (queue.find(id) === undefined) continue;
+      if (queue.findLive(id) === undefined) continue;
       isMore = this.#execution.allowance.isExhausted || !this.#moveBack(id, to);
       if (isMore) break;
       count += 1;
@@ -302,6 +319,7 @@ class QueueExecution {
     let count = 0;
     for (const id of ids) {
       if (!queue.group.isDelayed(id, this.#execution.moment.time)) continue;
+      if (queue.lanes !== undefined && queue.stream.hasExactQueues && !queue.findLive(id)) continue;
       queue.delay(id, 0, queue.deliveriesOf(id));
       count += 1;
     }
@@ -312,7 +330,7 @@ class QueueExecution {
   /** Offers jobs to `take`. Returns whether a limit stopped the loop early. */
   #take(candidates: Iterable<Candidate>, take: Take): boolean {
     const queue = this.#queue;
-    this.#isChanged = queue.group.orderByTime(JOBS_PER_COMMAND) > 0;
+    if (queue.group.orderByTime(JOBS_PER_COMMAND) > 0) this.#isChanged = true;
     if (!queue.view().isOrdered) return true;
     const read: EntryId[] = [];
     let jobs = 0;
@@ -342,16 +360,17 @@ class QueueExecution {
   }
 
   #withReceipts(
-    receipts: readonly Receipt[],
+    { does, receipts }: Extract<QueueChange<ByteRange>, { readonly receipts: unknown }>,
     change: (held: Receipt, entry: ByteRange) => void,
     isAllowed?: (id: EntryId) => boolean,
   ): OperationResult {
     const queue = this.#queue;
     const items = receipts.map((receipt): Element => {
       const { id, revision } = receipt;
-      const entry = queue.group.receiptOf(id) === revision ? queue.find(id) : undefined;
+      const entry = queue.group.receiptOf(id) === revision ? queue.findLive(id) : undefined;
       const isHeld = entry !== undefined && isAllowed?.(id) !== false;
       if (isHeld) change(receipt, entry);
+      else if (does !== "renew") queue.endCancelled(receipt);
       return used(receipt, isHeld);
     });
     const count = items.filter(({ value }) => value === "held").length;

@@ -1,6 +1,12 @@
 /** Why an operation on a queue is refused, and what it adds to quotas. */
 
-import { type ByteRange, isSameKey, lengthOf, rangeOf } from "../../1-store/bytes/byte-range.ts";
+import {
+  type ByteRange,
+  isSameKey,
+  lengthOf,
+  rangeOf,
+  textOf,
+} from "../../1-store/bytes/byte-range.ts";
 import { LANE_BYTES_MAX } from "../../2-commands/command/job-lane.ts";
 import {
   isLaneChange,
@@ -14,10 +20,11 @@ import type { Refused } from "../../2-commands/results/result.ts";
 import type { KeyStores } from "../collections/collections.ts";
 import { isOtherThan } from "../formats/head.ts";
 import { QUEUE_CONSUMERS, QUEUE_GROUP } from "../formats/job-state.ts";
-import { LAST_IDS, ZERO_ID } from "../formats/stream-id.ts";
+import { hasLimits } from "../formats/lane-records.ts";
+import { LAST_ID, LAST_IDS, ZERO_ID } from "../formats/stream-id.ts";
 import { consumerKey, queueGroupOf } from "../formats/stream-key.ts";
 import { ORDINAL_MAX } from "../formats/stream-records.ts";
-import { bytesAddedInLanes } from "../lanes/lane-sizes.ts";
+import { bytesAddedInLanes, laneViewOf } from "../lanes/lane-sizes.ts";
 import type { CommandLimits } from "../limits/limits.ts";
 import { CONSUMERS_MAX, JOBS_PER_COMMAND } from "../limits/stream-limits.ts";
 import { PENDING_JOB_BYTES } from "../streams/open-group.ts";
@@ -33,6 +40,8 @@ export function refusalInQueue(
   _head: unknown,
   limits: CommandLimits,
 ): Reason | undefined {
+  // A leader would ask again and again.
+  if (change.does === "tidy" && keys.collections.headOf(key)?.kind === "stream") return undefined;
   if (change.does === "add" && lengthOf(change.value) > limits.elementBytesMax) return "too-large";
   if ("receipts" in change && change.receipts.length > JOBS_PER_COMMAND) return "too-many-keys";
   if ("ids" in change && change.ids.length > JOBS_PER_COMMAND) return "too-many-keys";
@@ -82,8 +91,8 @@ export function refusalOfKey(
 
 /**
  * Which jobs move depends on the time, so the quota for a move is checked during execution. A full
- * queue must drain and must be stoppable, so settings count as work, like claims. In lanes, claims
- * are never refused, since the next turn may belong to a new job while others are pending.
+ * queue must drain and must be stoppable, so settings count at most as work, like claims. In lanes,
+ * claims are never refused, since the next turn may belong to a new job while others are pending.
  */
 export function grownByQueue(keys: KeyStores, { key, change }: QueueOperation<ByteRange>): Grown {
   if (change.does === "add") {
@@ -96,7 +105,31 @@ export function grownByQueue(keys: KeyStores, { key, change }: QueueOperation<By
     return { ...nothing, isWork };
   }
   if (!createsQueue(change)) return nothing;
-  return keys.collections.find(key) ? { ...nothing, isWork: true } : grownByJobs(keys, key, 0);
+  if (!keys.collections.find(key)) return grownByJobs(keys, key, 0);
+  return { ...nothing, isWork: !keys.collections.hasExactQueues || addsRecords(keys, key, change) };
+}
+
+/**
+ * Whether a setting gives records to a lane that has none, or gives the queue an index for new
+ * limits. Only the number of those records has no bound. A pause may need the index.
+ */
+function addsRecords(
+  { collections }: KeyStores,
+  key: ByteRange,
+  change: QueueChange<ByteRange>,
+): boolean {
+  const head = collections.headOf(key);
+  const view = laneViewOf(collections, head);
+  const indexedUpTo = view?.queue.indexedUpTo ?? "";
+  if (change.does === "set-limits") return indexedUpTo === "" && hasLimits(change.eachLane);
+  if (!("lane" in change) || change.lane === undefined) return false;
+  if (change.does === "set-lane-limits" && !hasLimits(change.limits)) return false;
+  // Until the index is whole, any lane may have jobs.
+  if (change.does === "pause" && indexedUpTo !== LAST_ID && head?.length !== 0) return false;
+  return (
+    view === undefined ||
+    collections.elements.find(view.keys.lane(textOf(change.lane))) === undefined
+  );
 }
 
 /** What a new job adds to the records of lanes. */

@@ -7,7 +7,11 @@ import { type ClusterTime, unreachable } from "../../../../raft/index.ts";
 import type { Features } from "../../../platform/features.ts";
 import { type ByteRange, textOf } from "../../1-store/bytes/byte-range.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
-import type { EntryId, StreamChange } from "../../2-commands/command/stream-operation.ts";
+import type {
+  EntryId,
+  StreamChange,
+  StreamTime,
+} from "../../2-commands/command/stream-operation.ts";
 import type { Element } from "../../2-commands/results/result.ts";
 import { keyBehind, rangeOfCollection } from "../formats/element-key.ts";
 import { ZERO_ID } from "../formats/stream-id.ts";
@@ -24,6 +28,7 @@ import { keptValue } from "../limits/result-room.ts";
 import { done, type Executed, elementsOf } from "./executed.ts";
 import { type Member, OpenGroup } from "./open-group.ts";
 import type { OpenStream } from "./open-stream.ts";
+import { allowEarlyDates, delayUntil } from "./queue-clock.ts";
 import { ELEMENTS_PER_DELIVERY, examinedForClaims, SKIPPED_MAX } from "./stream-sizes.ts";
 
 type OnGroup = Extract<StreamChange<ByteRange>, { readonly group: ByteRange }>;
@@ -37,12 +42,14 @@ export class GroupOperations {
   readonly #allowance: Allowance;
   /** In cluster time. */
   readonly #now: ClusterTime;
+  readonly #wallMs: number;
   readonly #features: Features;
 
-  constructor(stream: OpenStream, allowance: Allowance, now: ClusterTime, features: Features) {
+  constructor(stream: OpenStream, allowance: Allowance, now: StreamTime, features: Features) {
     this.#stream = stream;
     this.#allowance = allowance;
-    this.#now = now;
+    this.#now = now.time;
+    this.#wallMs = now.wallMs;
     this.#features = features;
   }
 
@@ -89,10 +96,11 @@ export class GroupOperations {
         return this.#claim(group, change);
       case "claim-idle":
         return this.#claimIdle(group, change);
+      case "set-date":
       case "set-deadline":
       case "set-pending": {
-        if (change.does === "set-deadline") group.orderByTime(1);
-        const aheadMs = change.does === "set-deadline" ? change.dueInMs : -change.idleMs;
+        if (change.does !== "set-pending") group.orderByTime(1);
+        const aheadMs = this.#aheadMsOf(group, change);
         const member = group.member(change.consumer, this.#now);
         group.give(change.id, member, this.#now + aheadMs, change.deliveries);
         group.releaseIfDeleted(change.id);
@@ -102,6 +110,16 @@ export class GroupOperations {
       default:
         return unreachable(change);
     }
+  }
+
+  #aheadMsOf(
+    group: OpenGroup,
+    change: Change<"set-date" | "set-deadline" | "set-pending">,
+  ): number {
+    if (change.does === "set-pending") return -change.idleMs;
+    if (change.does === "set-deadline") return change.dueInMs;
+    allowEarlyDates(this.#stream, group);
+    return delayUntil(group, change.atMs, { time: this.#now, wallMs: this.#wallMs });
   }
 
   get #last(): EntryId {

@@ -154,7 +154,7 @@ export class OpenGroup {
       member.state.pending += 1;
       this.#stream.put(ownedKey(id, group, consumer, entry), NOTHING);
     }
-    const stored = Math.max(0, time - lagOf(member.jobState, this.#stream.pausedMs));
+    const stored = Math.max(0, time - lagOf(member.jobState, this.#stream.pausedMs, this.state));
     const delivery = { consumer, time: atMost(stored), count: atMost(count) };
     this.#delivery = delivery;
     this.#stream.put(deliveryKey(id, group, entry), deliveryToBytes(delivery));
@@ -243,14 +243,18 @@ export class OpenGroup {
   /** Returns the stored time of a delivery as a cluster time. */
   timeOf(delivery: Delivery): number {
     const { pausedMs } = this.#stream;
-    return delivery.time + (pausedMs === 0 ? 0 : lagOf(this.#jobStateOf(delivery), pausedMs));
+    if (pausedMs === 0 && !this.state.clock?.leadMs) return delivery.time;
+    return delivery.time + lagOf(this.#jobStateOf(delivery), pausedMs, this.state);
   }
 
   /** Whether a job is delayed until after `time`. */
   isDelayed(entry: EntryId, time: number): boolean {
     const delivery = this.deliveryOf(entry);
     return (
-      delivery !== undefined && delivery.time > time && this.#jobStateOf(delivery) === "delayed"
+      delivery !== undefined &&
+      delivery.time > time &&
+      this.#jobStateOf(delivery) === "delayed" &&
+      this.timeOf(delivery) > time
     );
   }
 

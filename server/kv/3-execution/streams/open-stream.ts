@@ -52,6 +52,10 @@ export class OpenStream {
     return this.#keys.collections.pausedMs;
   }
 
+  get hasExactQueues(): boolean {
+    return this.#keys.collections.hasExactQueues;
+  }
+
   /** The record is only valid until the next change. */
   find(key: ByteRange): StoredRecord | undefined {
     return this.elements.find(key);

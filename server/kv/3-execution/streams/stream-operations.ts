@@ -26,6 +26,7 @@ import { releaseDeleted } from "../queues/open-queue.ts";
 import { done, type Executed, elementsOf } from "./executed.ts";
 import { GroupOperations } from "./group-operations.ts";
 import { OpenStream } from "./open-stream.ts";
+import { dateBacklogOfStream } from "./queue-clock.ts";
 import { readStream } from "./stream-reads.ts";
 import { examinedInStream, isExact } from "./stream-sizes.ts";
 
@@ -107,6 +108,9 @@ export class StreamOperations {
     const { isChanged, result } = this.#execute(stream, change, now);
     if (isChanged) this.#lanes?.save();
     this.#lanes = undefined;
+    const mayBeginBacklog = change.does === "add" || change.does === "create-group";
+    if (isChanged && mayBeginBacklog && stream.hasExactQueues)
+      dateBacklogOfStream(stream, now.time);
     if (isChanged || head === undefined) stream.save(key, revision, moment);
     return result;
   }
@@ -135,7 +139,7 @@ export class StreamOperations {
       case "set-last":
         return setLast(stream, change);
       default: {
-        const groups = new GroupOperations(stream, this.#allowance, now.time, this.#keys.features);
+        const groups = new GroupOperations(stream, this.#allowance, now, this.#keys.features);
         if (this.#lanes === undefined) return groups.do(change);
         return changeGroup(stream, this.#lanes, change, () => groups.do(change));
       }
@@ -145,7 +149,7 @@ export class StreamOperations {
   #add(stream: OpenStream, { id: wanted, value, trim }: Adding, wallMs: number): Executed {
     const id = stream.addEntry(wanted, value, wallMs);
     if (id === undefined) return done(false, { kind: "refused", reason: "out-of-range", at: 0 });
-    this.#lanes?.enter(id);
+    this.#lanes?.enter(id, this.#lanes.laneOfJob(id), wanted.kind === "now");
     this.#allowance.elements -= 1;
     const isMore = trim !== undefined && this.#trimByAdding(stream, trim);
     const items = [{ name: id, value: "", score: 0 }];

@@ -26,7 +26,9 @@ import {
   consumerIn,
   deliveryIn,
   deliveryToBytes,
+  type GroupState,
   groupIn,
+  NEW_GROUP,
   STREAM_STATE_BYTES,
   writeStreamState,
 } from "../formats/stream-records.ts";
@@ -124,7 +126,7 @@ export function scanOfPart(
   return {
     range: isOfGroups
       ? rangeOfCollection(id, "group")
-      : consumersOf(id, groupOf(elements, id, part.group)),
+      : consumersOf(id, groupOf(elements, id, part.group).number),
     limit: Number.POSITIVE_INFINITY,
     itemOf: ({ key, valueBytes }) => itemOf(textOf(nameIn(key)), valueBytes),
   };
@@ -138,7 +140,8 @@ function scanOfPending(
   pausedMs: number,
 ): PartScan | undefined {
   const { first, last, reverse, until, limit } = part;
-  const group = groupOf(elements, id, part.group);
+  const state = groupOf(elements, id, part.group);
+  const group = state.number;
   const owner = part.consumer && elements.find(consumerKey(id, group, part.consumer));
   if (part.consumer !== undefined && owner === undefined) return undefined;
   const number = owner && consumerIn(owner.valueBytes).number;
@@ -153,9 +156,9 @@ function scanOfPending(
     if (value === undefined) return undefined;
     const { consumer, time: stored, count } = deliveryIn(value);
     // A pause only makes the time later. The meter would count the look-up of the name.
-    if (stored > until) return undefined;
+    if (stored + lagOf("delayed", 0, state) > until) return undefined;
     const name = nameOfConsumer(elements, id, group, consumer);
-    const time = stored + lagOf(jobStateOf(name), pausedMs);
+    const time = Math.max(0, stored + lagOf(jobStateOf(name), pausedMs, state));
     if (time > until) return undefined;
     const text = textOf(deliveryToBytes({ consumer, time, count }));
     return { name: entry, value: text + name, score: 0 };
@@ -163,9 +166,9 @@ function scanOfPending(
   return { range, limit, itemOf: deliveryOf };
 }
 
-function groupOf(elements: Found, id: CollectionId, name: ByteRange): number {
+function groupOf(elements: Found, id: CollectionId, name: ByteRange): GroupState {
   const record = elements.find(groupKey(id, name));
-  return record === undefined ? 0 : groupIn(record.valueBytes).number;
+  return record === undefined ? NEW_GROUP : groupIn(record.valueBytes);
 }
 
 function itemOf(name: string, value: ByteRange): Element {

@@ -70,6 +70,7 @@ export function grownByStream(
     }
     case "create-consumer":
     case "deliver":
+    case "set-date":
     case "set-deadline":
     case "set-pending":
       return { ...nothing, isWork: true };
@@ -116,6 +117,7 @@ export function changedInStream(
       return change.ids.length;
     case "claim":
       return change.ids.length * ELEMENTS_PER_DELIVERY;
+    case "set-date":
     case "set-deadline":
     case "set-pending":
       return ELEMENTS_PER_DELIVERY;

@@ -20,10 +20,18 @@ export function mayMeetStreamLimit({ whenMet }: Transaction, reader: KvReader): 
   return view.stream(key)?.last.startsWith(LAST_IDS) === true;
 }
 
+const CREATING: ReadonlySet<string> = new Set([
+  "create-group",
+  "create-consumer",
+  "set-pending",
+  "set-deadline",
+  "set-date",
+]);
+
 function createsInStream(operation: Operation): boolean {
   if (operation.kind !== "change-stream") return false;
   const { does } = operation.change;
-  return ["create-group", "create-consumer", "set-pending", "set-deadline"].includes(does);
+  return CREATING.has(does);
 }
 
 function isAdding({ change }: Extract<Operation, { readonly kind: "change-stream" }>): boolean {

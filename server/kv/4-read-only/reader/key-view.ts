@@ -12,6 +12,7 @@ import type {
   RecordView,
   StoredRecord,
 } from "../../1-store/records/record-store.ts";
+import { laneOf } from "../../2-commands/command/job-lane.ts";
 import type { EntryId } from "../../2-commands/command/stream-operation.ts";
 import type { Element } from "../../2-commands/results/result.ts";
 import { holdAll, releaseAll, type Views } from "../../3-execution/collections/all-stores.ts";
@@ -157,7 +158,7 @@ export class KeyView {
       return {
         id: entry,
         consumer: name,
-        time: time + lagOf(jobStateOf(name), this.#pausedMs),
+        time: time + lagOf(jobStateOf(name), this.#pausedMs, group),
         count,
       };
     });
@@ -175,6 +176,20 @@ export class KeyView {
       const { name, limits, pausedUntil } = laneIn(laneInKey(record.key), record.valueBytes);
       return { name, limits, pausedUntil };
     });
+  }
+
+  /** Returns a test for the jobs that are cancelled, although they are not deleted yet. */
+  cancelledIn(key: ByteString): (entry: EntryId) => boolean {
+    const { id, stream } = this.#head(key);
+    if (stream?.hasLanes !== true) return () => false;
+    const keys = this.#laneKeys(key);
+    if (this.#elements.count(keys.all("cancelled")) === 0) return () => false;
+    return (entry) => {
+      const job = this.#elements.find(entryKey(id, entry));
+      if (job === undefined) return false;
+      const name = laneOf(job.valueBytes);
+      return entry <= laneIn(name, this.#elements.find(keys.lane(name))?.valueBytes).cancelledUpTo;
+    };
   }
 
   #laneKeys(key: ByteString): LaneKeys {

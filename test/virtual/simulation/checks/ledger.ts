@@ -28,16 +28,19 @@ import {
 } from "../../../../server/kv/2-commands/command/wide-command.ts";
 import type { SessionLimits } from "../../../../server/kv/3-execution/sessions/sessions.ts";
 import {
+  encodeOperation,
   type KvReader,
   type KvRecord,
   type KvResult,
   KvStateMachine,
+  type Operation,
   textOf,
 } from "../../../../server/kv/index.ts";
 import { LEVEL_7, LEVEL_13 } from "../../../../server/kv/testing/levels.ts";
 import { isServed } from "../../../../server/platform/features.ts";
 import type { WriteOutcome } from "../../../../server/replica/outcome.ts";
 import { entryChecksum } from "../../../../storage/index.ts";
+import { LANE_QUEUE } from "../specification/lanes.ts";
 import { isSamePage, isSameResult, isWhollySame } from "../specification/same.ts";
 import { type Moment, Specification } from "../specification/specification.ts";
 import { PlainStaging } from "../specification/staging.ts";
@@ -257,6 +260,7 @@ export class Ledger {
     const closed = attemptIdOf(command) === 0 ? sessionClosedIn(command) : undefined;
     const victims = victimsIn(command);
     const scopes = scopesIn(command);
+    const tidying = tidyingIn(command);
     const own =
       closed === undefined
         ? ownSystemWriteIn(command)
@@ -265,7 +269,14 @@ export class Ledger {
     else if (compaction !== undefined) this.specification.dropValues(compaction.revision);
     else if (victims !== undefined) this.#evict(entry, victims, result);
     else if (scopes !== undefined) this.specification.removeDue(scopes, this.#momentOf(entry));
-    else if (own === undefined) this.#judge(node, entry, command, result);
+    else if (tidying !== undefined) {
+      const moment = { ...this.#momentOf(entry), reader: node.reader };
+      this.specification.execute(
+        { kind: "operation", operation: tidying, stamp: undefined },
+        moment,
+        result,
+      );
+    } else if (own === undefined) this.#judge(node, entry, command, result);
     else {
       const expected = this.specification.execute(own, this.#momentOf(entry), result);
       promised(
@@ -598,6 +609,12 @@ function isEffects(command: Uint8Array): boolean {
 
 function beginsWithEffects(entry: Entry): boolean {
   return entry.type === "command" && commandCount(entry.data) > 0 && isEffects(commandAt(entry, 0));
+}
+
+/** Only leaders propose to tidy a queue. */
+function tidyingIn(command: Uint8Array): Operation<string> | undefined {
+  const operation = { kind: "change-queue", key: LANE_QUEUE, change: { does: "tidy" } } as const;
+  return Buffer.compare(command, encodeOperation(operation, {})) === 0 ? operation : undefined;
 }
 
 /**

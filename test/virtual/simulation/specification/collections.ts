@@ -306,10 +306,8 @@ export class PlainCollections {
       const change = { does: "acknowledge", receipts: [operation.receipt] } as const;
       return this.doOnQueue({ key, change }, revision, now);
     }
-    const { value } = operation;
-    const delayMs = Math.max(operation.delayMs, operation.atMs - now.wallMs);
-    const change: PlainChange =
-      delayMs > 0 ? { does: "add", value, delayMs } : { does: "append", value };
+    const { value, delayMs, atMs } = operation;
+    const change: PlainChange = { does: "append", value, delayMs, atMs };
     const result = this.doOnQueue({ key, change }, revision, now);
     if (result.kind !== "elements") return result;
     return { ...result, items: result.items.map((job) => job && { ...job, value: "added" }) };

@@ -21,8 +21,15 @@ import {
 
 type Of<Does> = Extract<QueueChange<string>, { readonly does: Does }>;
 
-/** `append` adds a job without a delay, which is not pending. */
-export type PlainChange = QueueChange<string> | { readonly does: "append"; readonly value: string };
+/** `append` adds a job, which is pending only if its delay or its date lies ahead. */
+export type PlainChange =
+  | QueueChange<string>
+  | {
+      readonly does: "append";
+      readonly value: string;
+      readonly delayMs: number;
+      readonly atMs: number;
+    };
 
 export interface QueueMoment extends StreamTime {
   readonly level: number;
@@ -40,6 +47,7 @@ const DELAYED = "http:delayed";
 const FAILURES_FROM_LEVEL = 8;
 const DEADLINES_FROM_LEVEL = 13;
 const NAMES_FROM_LEVEL = 13;
+const DATES_FROM_LEVEL = 14;
 
 /** One operation. The caller adds the jobs in `moved` to the other queue. */
 export class PlainQueue {
@@ -78,7 +86,12 @@ export class PlainQueue {
   }
 
   #execute(change: PlainChange, revision: number): Omit<Done, "isChanged"> {
-    if (change.does === "append") return { count: 1, items: [this.append(change.value)] };
+    if (change.does === "append") {
+      const delayMs = Math.max(change.delayMs, this.#delayUntil(change.atMs));
+      if (delayMs > 0)
+        return this.#execute({ does: "add", value: change.value, delayMs }, revision);
+      return { count: 1, items: [this.append(change.value)] };
+    }
     if (change.does === "claim") return this.#claim(change, revision);
     if (change.does === "move") {
       for (const { id, value } of this.#taken(
@@ -114,6 +127,17 @@ export class PlainQueue {
       score: one.revision,
     }));
     return { count: items.filter(({ value }) => value === "held").length, items };
+  }
+
+  /** While jobs are pending, a date is converted as before, unless that is early or too late. */
+  #delayUntil(atMs: number): number {
+    const { time, wallMs, level } = this.#now;
+    if (atMs === 0 || level < DATES_FROM_LEVEL) return atMs - wallMs;
+    const group = this.#changed();
+    const lateMs = wallMs - time - (group.dateOffsetMs ?? Infinity);
+    const keptMs = group.pending.length > 0 && lateMs > 0 && lateMs <= 1_000 ? lateMs : 0;
+    group.dateOffsetMs = wallMs - time - keptMs;
+    return atMs - wallMs + keptMs;
   }
 
   #claim(change: Of<"claim">, revision: number): Omit<Done, "isChanged"> {

@@ -47,6 +47,8 @@ interface Pending {
 export interface Group {
   /** Set by the first operation on the queue that needs an index by time (queues.ts). */
   isQueue?: true;
+  /** How far the last date of a job was taken to be ahead of cluster time (queues.ts). */
+  dateOffsetMs?: number;
   /** The last entry that was delivered as a new one. */
   last: Id;
   consumers: readonly Consumer[];
@@ -256,6 +258,8 @@ export class PlainStream {
         });
         return counted(1);
       }
+      case "set-date":
+        throw new Error("only an import sets the date of a job");
       default:
         return unreachable(change);
     }

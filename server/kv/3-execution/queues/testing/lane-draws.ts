@@ -22,6 +22,7 @@ const NEW_ENTRY = { does: "add", id: { kind: "now" }, onlyExisting: false } as c
 
 export class LaneDraws {
   readonly #key: string;
+  readonly #deadKey: string;
   readonly #random: SeededRandom;
   /** About the time between two operations. */
   readonly #stepMs: number;
@@ -31,14 +32,24 @@ export class LaneDraws {
   /** For a while after each clean-up, the queue may get neither lanes nor their limits. */
   #plainDraws = 0;
 
-  constructor(key: string, random: SeededRandom, stepMs: number) {
+  constructor(key: string, random: SeededRandom, stepMs: number, deadKey = `${key}:dead`) {
+    this.#deadKey = deadKey;
     this.#key = key;
     this.#random = random;
     this.#stepMs = stepMs;
   }
 
-  draw(): Operation<string> {
+  /** With the present date, it also draws jobs that share a date, and cancels running jobs. */
+  draw(wallMs?: number): Operation<string> {
     const key = this.#key;
+    if (wallMs !== undefined && this.#random.below(8) === 0) {
+      const ids = this.#receipts.slice(-1).map(({ id }) => id);
+      if (this.#random.below(4) === 0)
+        return { kind: "change-queue", key, change: { does: "cancel", ids } };
+      const everyMs = 40 * this.#stepMs;
+      const atMs = Math.ceil(wallMs / everyMs) * everyMs;
+      return { kind: "add-job", key, value: this.#entry(), delayMs: 0, atMs };
+    }
     this.#plainDraws -= 1;
     if (this.#random.below(150) === 0) this.#planCleanUp();
     const dice = this.#random.below(100);
@@ -72,7 +83,7 @@ export class LaneDraws {
 
   #change(): QueueChange<string> {
     const dice = this.#random.below(100);
-    const deadLetter = this.#pick([undefined, { to: `${this.#key}:dead`, maxDeliveries: 2 }]);
+    const deadLetter = this.#pick([undefined, { to: this.#deadKey, maxDeliveries: 2 }]);
     if (dice < 42) {
       const wanted = { limit: this.#pick([1, 1, 2, 6]), visibilityMs: this.#time(), deadLetter };
       return { does: "claim", bytesMax: 1e6, hasReceipts: true, onlyPending: false, ...wanted };

@@ -1,19 +1,24 @@
 /**
- * Checks the eight invariants of docs/design/queues.md on one queue, for random tests and the
+ * Checks the invariants of docs/design/queues.md on one queue, for random tests and the
  * simulator. It keeps a list of jobs, and searches it for every question. It does not predict which
  * lane is served: it judges each result, and the state after it.
  */
 import assert from "node:assert/strict";
 import { splitLane } from "../../../2-commands/command/job-lane.ts";
+import type { AddJobOperation } from "../../../2-commands/command/job-operation.ts";
 import type { Operation } from "../../../2-commands/command/operation.ts";
-import type {
-  JobLimits,
-  QueueChange,
-  Receipt,
+import {
+  isSetting,
+  type JobLimits,
+  type QueueChange,
+  type Receipt,
 } from "../../../2-commands/command/queue-operation.ts";
 import type { StreamChange, StreamTime } from "../../../2-commands/command/stream-operation.ts";
 import type { ElementsResult, KvResult } from "../../../2-commands/results/result.ts";
 import type { KvReader } from "../../../4-read-only/reader/reader.ts";
+import { LEVEL_14 } from "../../../testing/levels.ts";
+import { hasLimits } from "../../formats/lane-records.ts";
+import { ZERO_ID } from "../../formats/stream-id.ts";
 import type { QueueView } from "../queue-view.ts";
 
 type Change<Does> = Extract<QueueChange<string>, { readonly does: Does }>;
@@ -28,6 +33,10 @@ interface Job {
   receipt: number;
   isStarted: boolean;
   isCancelled: boolean;
+  /** Whether the queue knows `due` exactly, which it does not for a job from before its index. */
+  isTimed: boolean;
+  /** Its date, while the wall clock has made no step and nothing has changed `due`. */
+  date: number | undefined;
 }
 
 interface Gate {
@@ -44,17 +53,23 @@ interface Gate {
 
 const WRITES_TO_SWEEP = 3;
 const ALL = { limit: 1_000 };
+const DATE_LATE_MS_MAX = 1_000;
+const START = { time: 0, id: ZERO_ID } as const;
+const FIRST = { entries: START, delivered: START, claimed: START, delayed: START } as const;
 
 export class LaneJudge {
   readonly key: string;
   /** How often something noteworthy has happened. */
   readonly seen = new Map<string, number>();
   readonly #jobs = new Map<string, Job>();
+  /** The jobs that were cancelled while they ran, and still have their slots. */
+  readonly #kept = new Map<string, Job>();
   readonly #gates = new Map<string | undefined, Gate>();
   #eachLane: JobLimits = {};
   #now = 0;
   #revision = 0;
   #hasIndex = false;
+  #isExact = false;
   #nextStart = Infinity;
   /** Whether there was an outage: ever, and since the last operation. */
   #hadOutage = false;
@@ -66,7 +81,8 @@ export class LaneJudge {
 
   /** An outage does not count for claims. */
   pause(ms: number): void {
-    for (const job of this.#jobs.values()) if (job.state === "claimed") job.due += ms;
+    for (const job of [...this.#jobs.values(), ...this.#kept.values()])
+      if (job.state === "claimed") job.due += ms;
     this.#hadOutage ||= this.#jobs.size > 0;
     this.#isAfterOutage = true;
   }
@@ -74,13 +90,16 @@ export class LaneJudge {
   /** `reader` shows the state after the operation. Returns whether that changed the queue. */
   judge(operation: Operation<string>, result: KvResult, now: StreamTime, reader: KvReader) {
     this.#now = now.time;
+    this.#isExact = reader.featureLevel >= LEVEL_14;
+    for (const { id, due } of this.#kept.values()) if (due <= now.time) this.#kept.delete(id);
     const queue = reader.withCollections.queue(this.key, now);
     const revision = reader.withCollections.get(this.key)?.revision ?? 0;
     const isChanged = revision !== this.#revision;
     this.#revision = revision;
     if (queue === undefined) return false;
     this.#noteEligible();
-    if (operation.kind === "acknowledge-job") {
+    if (result.kind === "refused" && result.reason === "over-quota") this.#checkRefusal(operation);
+    else if (operation.kind === "acknowledge-job") {
       const isHeld = this.#held(operation.receipt) !== undefined;
       assert.equal(result.kind, isHeld ? "elements" : "refused", "5: a job is committed if held");
       if (isHeld) this.#jobs.delete(operation.receipt.id);
@@ -89,7 +108,7 @@ export class LaneJudge {
       this.#set(operation.change);
     } else {
       assert.equal(result.kind, "elements", JSON.stringify(result));
-      if (operation.kind === "add-job") this.#add(result, operation.value, operation.delayMs);
+      if (operation.kind === "add-job") this.#addJob(operation, result, now, queue);
       else if (operation.kind === "change-stream") this.#inStream(operation.change, result, queue);
       else if (operation.kind === "change-queue")
         this.#inQueue(operation.change, result, queue, isChanged);
@@ -97,6 +116,7 @@ export class LaneJudge {
     this.#hasIndex = queue.settings.index === "whole";
     this.#noteEligible();
     this.#checkCounts(queue);
+    this.#checkAge(queue);
     this.#checkNextStart(queue);
     if (isChanged) this.#checkRecords(reader, queue);
     return isChanged;
@@ -104,17 +124,76 @@ export class LaneJudge {
 
   // ---- Operations ------------------------------------------------------------------------------
 
-  #add({ items }: ElementsResult, entry: string, delayMs: number): void {
+  #add({ items }: ElementsResult, entry: string, delayMs: number): Job {
     const id = items[0]?.name ?? assert.fail("a new job has an id");
     const { lane } = splitLane(entry);
     const state = delayMs > 0 ? "delayed" : "new";
     const fresh = { deliveries: 0, receipt: 0, isStarted: false, isCancelled: false };
-    this.#jobs.set(id, { id, lane, state, due: this.#now + delayMs, ...fresh });
+    const isTimed = this.#isExact && (this.#hasIndex || delayMs > 0);
+    const job: Job = {
+      id,
+      lane,
+      state,
+      due: this.#now + delayMs,
+      isTimed,
+      date: undefined,
+      ...fresh,
+    };
+    this.#jobs.set(id, job);
+    return job;
+  }
+
+  #addJob(
+    { value, delayMs, atMs }: AddJobOperation<string>,
+    result: ElementsResult,
+    now: StreamTime,
+    queue: QueueView,
+  ): void {
+    if (atMs === 0) return void this.#add(result, value, delayMs);
+    const id = result.items[0]?.name;
+    const leftMs = [...queue.list("delayed", FIRST)].find((job) => job.id === id)?.leftMs ?? 0;
+    const rightMs = Math.max(0, atMs - now.wallMs);
+    assert.ok(leftMs >= rightMs && leftMs <= rightMs + DATE_LATE_MS_MAX, "9: a job keeps its date");
+    for (const job of this.#jobs.values()) {
+      const stepMs = (job.date ?? 0) - job.due - (now.wallMs - now.time);
+      if (Math.abs(stepMs) > DATE_LATE_MS_MAX / 2) job.date = undefined;
+    }
+    const added = this.#add(result, value, leftMs);
+    for (const job of this.#of(undefined).filter(({ date }) => date === atMs)) {
+      assert.ok(job.due <= added.due, "9: jobs with one date are due in the order of their adds");
+      this.#count("same date");
+    }
+    if (leftMs > 0 && this.#isExact) added.date = atMs;
+  }
+
+  /** A quota may refuse only what adds a job, a lane or an index. */
+  #checkRefusal(operation: Operation<string>): void {
+    this.#count("over quota");
+    if (operation.kind !== "change-queue" || !this.#isExact) return;
+    const { change } = operation;
+    const isNeeded =
+      (change.does === "pause" &&
+        this.#of(change.lane).length + Number(change.lane === undefined) > 0) ||
+      (change.does === "set-lane-limits" && !hasLimits(change.limits)) ||
+      (change.does === "set-limits" && (this.#hasIndex || !hasLimits(change.eachLane))) ||
+      !(change.does === "add" || change.does === "claim" || isSetting(change)) ||
+      change.does === "resume";
+    assert.ok(!isNeeded, "10: no quota refuses a pause, or the removal of a limit");
+  }
+
+  /** A running job keeps its slot if a limit counts that slot. */
+  #cancel(job: Job): void {
+    this.#jobs.delete(job.id);
+    const isLimited = [undefined, job.lane].some((name) => this.#limits(name).concurrency);
+    if (!this.#isExact || !isLimited || job.state !== "claimed" || job.due <= this.#now) return;
+    this.#kept.set(job.id, job);
+    this.#count("slot kept");
   }
 
   #inStream(change: StreamChange<string>, result: ElementsResult, queue: QueueView): void {
     if (change.does === "add") this.#add(result, change.value, 0);
     if ("ids" in change) for (const id of change.ids) this.#jobs.delete(id);
+    if (change.does === "acknowledge") for (const id of change.ids) this.#kept.delete(id);
     if ("trim" in change && change.trim !== undefined) this.#dropGone(queue, () => true);
   }
 
@@ -131,11 +210,18 @@ export class LaneJudge {
     else if (change.does === "add") this.#add(result, change.value, change.delayMs);
     else if (change.does === "promote") {
       for (const job of change.ids.flatMap((id) => this.#jobs.get(id) ?? []))
-        if (job.state === "delayed") job.due = Math.min(job.due, this.#now);
-    } else if (change.does === "cancel" || change.does === "move-jobs") {
-      for (const id of change.ids) if (this.#jobs.delete(id)) this.#count("cancelled");
+        if (job.state === "delayed") this.#setDue(job, Math.min(job.due, this.#now));
+    } else if (change.does === "move-jobs") {
+      for (const id of change.ids) this.#jobs.delete(id);
+    } else if (change.does === "cancel") {
+      const jobs = [...new Set(change.ids)].flatMap((id) => this.#jobs.get(id) ?? []);
+      assert.equal(result.count, jobs.length, "5: a cancellation counts its jobs");
+      for (const job of jobs) this.#cancel(job);
+      if (jobs.length > 0) this.#count("cancelled");
     } else if (change.does === "cancel-lane") {
-      if (!change.isContinued) for (const job of this.#of(change.lane)) job.isCancelled = true;
+      const jobs = change.isContinued ? [] : this.#of(change.lane);
+      assert.ok(result.isMore || result.count === jobs.length, "5: a cancellation counts its jobs");
+      for (const job of jobs) job.isCancelled = true;
       this.#dropGone(queue, ({ isCancelled }) => isCancelled);
       const isLeft = this.#of(change.lane).some(({ isCancelled }) => isCancelled);
       assert.ok(result.isMore || !isLeft, "5: a cancelled lane has no old job");
@@ -157,6 +243,11 @@ export class LaneJudge {
     }
   }
 
+  #setDue(job: Job, due: number): void {
+    job.due = due;
+    job.date = undefined;
+  }
+
   #held({ id, revision }: Receipt): Job | undefined {
     const job = this.#jobs.get(id);
     return job?.state === "claimed" && job.receipt === revision ? job : undefined;
@@ -169,6 +260,10 @@ export class LaneJudge {
     queue: QueueView,
   ): boolean {
     const job = this.#held(receipt);
+    if (change.does !== "renew" && this.#kept.get(receipt.id)?.receipt === receipt.revision) {
+      this.#kept.delete(receipt.id);
+      this.#count("kept slot freed");
+    }
     if (job === undefined) return false;
     if (change.does === "renew") {
       const gates = this.#hasIndex ? [undefined, job.lane] : [undefined];
@@ -207,7 +302,8 @@ export class LaneJudge {
       assert.equal(item?.score, job.deliveries);
       job.state = "claimed";
       job.isStarted = true;
-      job.due = now + change.visibilityMs;
+      job.isTimed = true;
+      this.#setDue(job, now + change.visibilityMs);
       job.receipt = result.count;
       this.#noteStart(job.lane);
     }
@@ -228,8 +324,20 @@ export class LaneJudge {
     assert.ok(this.#startable(job.lane).includes(job), "3: an ordered lane keeps its started job");
     const first = this.#of(job.lane).find(({ state }) => state === "new");
     assert.ok(job.state !== "new" || job === first, "the new jobs of a lane start in order");
+    if (this.#isExact && this.#limits(job.lane).ordered && !job.isStarted) this.#checkOrder(job);
     for (const [name, { passedBy }] of this.#gates)
       assert.ok(!passedBy.has(job.lane), `2: "${job.lane}" is served twice before "${name}"`);
+  }
+
+  #checkOrder(job: Job): void {
+    for (const other of this.#of(job.lane)) {
+      const isOlder = other.id < job.id;
+      const isDueBefore = other.due < job.due || (other.due === job.due && isOlder);
+      const isBefore =
+        (isOlder && other.state === "new") || (job.isTimed && other.isTimed && isDueBefore);
+      assert.ok(!isBefore, "9: an ordered lane starts the job that was due first");
+    }
+    this.#count("started in order");
   }
 
   #noteStart(lane: string): void {
@@ -249,7 +357,8 @@ export class LaneJudge {
       if (queue.bytesOf(job.id) > 0) continue;
       assert.ok(mayGo(job), "no job is lost");
       this.#count(job.isCancelled ? "cancelled with its lane" : "dead or trimmed");
-      this.#jobs.delete(job.id);
+      if (job.isCancelled) this.#cancel(job);
+      else this.#jobs.delete(job.id);
     }
   }
 
@@ -281,7 +390,8 @@ export class LaneJudge {
 
   #slot(name: string | undefined): number {
     const claims = this.#of(name).filter(({ state }) => state === "claimed");
-    const ends = claims.map(({ due }) => due).sort((a, b) => b - a);
+    const kept = [...this.#kept.values()].filter(({ lane }) => name === undefined || lane === name);
+    const ends = [...claims, ...kept].map(({ due }) => due).sort((a, b) => b - a);
     return ends[(this.#limits(name).concurrency ?? Infinity) - 1] ?? 0;
   }
 
@@ -335,6 +445,8 @@ export class LaneJudge {
     assert.deepEqual(counts, this.#countsOf(undefined), "6: the counts of the queue");
     for (const { id, state, receipt } of this.#jobs.values())
       assert.equal(queue.holds({ id, revision: receipt }), state === "claimed", "5: held jobs");
+    for (const { id, receipt } of this.#kept.values())
+      assert.ok(!queue.holds({ id, revision: receipt }), "5: a cancelled job is not held");
     if (!this.#hasIndex) return;
     const listed = queue.lanes(undefined, ALL.limit).items;
     for (const name of this.#lanes())
@@ -344,6 +456,13 @@ export class LaneJudge {
       );
     for (const { name, waiting, delayed, claimed } of listed)
       assert.deepEqual({ waiting, delayed, claimed }, this.#countsOf(name), `6: lane "${name}"`);
+  }
+
+  #checkAge(queue: QueueView): void {
+    const waiting = this.#of(undefined).filter(({ due }) => due <= this.#now);
+    if (!this.#isExact || !waiting.every(({ isTimed }) => isTimed)) return;
+    const first = Math.min(this.#now, ...waiting.map(({ due }) => due));
+    assert.equal(queue.counts().oldestMs, this.#now - first, "9: a waiting job has its age");
   }
 
   #checkNextStart(queue: QueueView): void {
@@ -362,6 +481,7 @@ export class LaneJudge {
     const isSet = [limits, name === undefined ? this.#eachLane : {}].some((some) =>
       Object.values(some).some((value) => value !== undefined),
     );
+    if (name === undefined && this.#kept.size > 0) return false;
     return !isSet && Math.max(pausedUntil, windowEnd) <= this.#now;
   }
 
