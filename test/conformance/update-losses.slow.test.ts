@@ -84,6 +84,14 @@ test("A change in place is noticed in bytes, a Set and a Date, and a default is 
   await items.update("k", () => undefined);
 });
 
+test("A schema that changes its input in place is no change by the update", async () => {
+  const kv = openKv(":memory:");
+  await kv.putJson("c/k", {});
+  const schema = z.preprocess((value) => Object.assign(Object(value), { list: [] }), loose);
+  await kv.collection("c", schema).update("k", () => undefined);
+  assert.equal(await storedText(kv), "{}");
+});
+
 test("Each update refuses to round a number that it has not touched", async () => {
   for (const [name, { type, run }] of Object.entries(UPDATES)) {
     for (const number of [
