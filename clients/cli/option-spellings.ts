@@ -82,6 +82,6 @@ export const OPTIONS = {
   collections: { type: "boolean" },
   "strings-only": { type: "boolean" },
   database: { type: "string", value: "N" },
-  format: { type: "string", value: "NAME", choices: ["cloudflare"] },
+  format: { type: "string", value: "NAME", choices: ["cloudflare", "consul", "etcd", "plain"] },
   "skip-unsupported": { type: "boolean" },
 } as const satisfies Record<string, OptionSpelling>;

@@ -4,6 +4,7 @@
  */
 
 import type { JsonElement } from "./collection-contract.ts";
+import { isInSeconds, NOT_SECONDS } from "./queue-contract.ts";
 
 /** What a field of a hash may have besides its name and its value. */
 export const DEADLINE_FIELDS: readonly string[] = ["ttlMs", "expiresAt"];
@@ -28,6 +29,7 @@ export function hasDeadline(element: object): boolean {
 /** Returns what is wrong with the deadline of an element, if anything. */
 export function faultOfDeadline(element: JsonElement, nowMs: number): string | undefined {
   if ((element.ttlMs ?? 0) < 0) return "the ttlMs of a field cannot be negative";
+  if (isInSeconds(element.expiresAt ?? 0)) return `the expiresAt of a field ${NOT_SECONDS}`;
   const isFar = (timeLeftOf(element, nowMs) ?? 0) > FIELD_TTL_MS_MAX;
   return isFar ? "a field expires within 4,000 years; its times are in milliseconds" : undefined;
 }

@@ -20,7 +20,10 @@ export interface Separation {
 /** The positions of the wanted columns in a table. */
 export interface Header {
   readonly separation: Separation;
+  /** In lower case. */
   readonly names: readonly string[];
+  /** The names as the file has them. */
+  readonly spellings: readonly string[];
   /** The line of the header. The first has number 1. */
   readonly line: number;
 }
@@ -36,9 +39,10 @@ export function findHeader(head: string, wanted: readonly string[]): Header | un
     for (const separator of SEPARATORS) {
       const separation = { separator, isSpaced: line.includes(`${separator} `) };
       const [row] = rowsOf(line, separation);
-      const names = (row?.cells ?? []).map((cell) => cell.trim().toLowerCase());
+      const spellings = (row?.cells ?? []).map((cell) => cell.trim());
+      const names = spellings.map((name) => name.toLowerCase());
       if (wanted.every((name) => names.includes(name))) {
-        return { separation, names, line: index + 1 };
+        return { separation, names, spellings, line: index + 1 };
       }
     }
   }

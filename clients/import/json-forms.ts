@@ -6,8 +6,11 @@ import { wallTimeMs } from "../clock.ts";
 import { fromBase64 } from "../encoding/bytes.ts";
 import type { CollectionPiece } from "./piece.ts";
 import {
+  databaseOf,
   type Fields,
   type Given,
+  hasLease,
+  type ImportFormat,
   invalid,
   isCollection,
   type LeftOut,
@@ -16,11 +19,14 @@ import {
   textOrBytes,
   typedValue,
 } from "./record.ts";
+import { fromExactBase64 } from "./unmarked-base64.ts";
 
 export interface JsonForm {
   readonly name: string;
   /** Undefined for a record that did not exist any more during the export. */
   readonly read: (record: Fields, json: string) => Given | CollectionPiece | LeftOut | undefined;
+  /** Returns the value, if nothing in the record says whether it is base64. */
+  readonly untyped?: (record: Fields) => string | undefined;
   /** Whether the field is read, or is only the old store's bookkeeping, such as a revision. */
   readonly covers: (field: string, record: Fields) => boolean;
 }
@@ -30,7 +36,9 @@ function among(names: string): (field: string) => boolean {
   return (field) => known.has(field);
 }
 
-const isOfEveryKey = among("key keyEncoding type database ttl ttlMs expiresAt piece more");
+const isOfEveryKey = among(
+  "key keyEncoding type database ttl ttlMs expiresAt lease leaseId piece more",
+);
 const isOfValue = among("value text");
 const isOfCollection = among("elements stream groups consumers pending limits grouped");
 const isOfExport = among("revision createRevision version time principal bytes length");
@@ -40,6 +48,11 @@ const isOfRedisDump = among("db key ttl type value size");
 const OWN: JsonForm = {
   name: OWN_FORM,
   read: readOwn,
+  untyped: ({ type, value }) => {
+    // Consul has null for an empty value.
+    const text = value ?? "";
+    return type === undefined && typeof text === "string" ? text : undefined;
+  },
   covers: (field, record) =>
     isOfEveryKey(field) ||
     (isCollection(record) ? isOfCollection(field) : isOfValue(field)) ||
@@ -47,11 +60,10 @@ const OWN: JsonForm = {
     ("createRevision" in record && isOfExport(field)),
 };
 
-/** The fields that only `CLOUDFLARE` reads. */
-export const isOfCloudflare = among("base64 expiration expiration_ttl");
+const isOfCloudflare = among("base64 expiration expiration_ttl");
 
 /** Its plain records look like our own, so this form is never recognized, only chosen. */
-export const CLOUDFLARE: JsonForm = {
+const CLOUDFLARE: JsonForm = {
   name: "a bulk file of Cloudflare KV",
   read: fromCloudflare,
   covers: (field) => field === "key" || field === "value" || isOfCloudflare(field),
@@ -59,9 +71,10 @@ export const CLOUDFLARE: JsonForm = {
 
 const CONSUL: JsonForm = {
   name: "consul kv export",
-  read: ({ key, value }) => fromConsul(key, value),
-  covers: (field, { flags }) =>
-    field === "key" || field === "value" || (field === "flags" && flags === 0),
+  // `consul kv import` takes the names in either case.
+  read: (record) => fromConsul(record["key"] ?? record["Key"], record["value"] ?? record["Value"]),
+  covers: (field, record) =>
+    /^(?:[Kk]ey|[Vv]alue)$/u.test(field) || (/^[Ff]lags$/u.test(field) && record[field] === 0),
 };
 
 /** The HTTP answer of Consul: GET /v1/kv/?recurse. */
@@ -73,25 +86,40 @@ const CONSUL_HTTP: JsonForm = {
 
 const ETCD: JsonForm = {
   name: "etcdctl get -w json",
-  read: ({ key, value, lease = 0 }) => {
-    // In HTTP answers numbers are strings, and empty fields are omitted.
-    if (String(lease) !== "0") return "leased";
+  read: ({ key, value, lease }) => {
+    if (hasLease("lease", lease)) return "leased";
     return { key: textOrBytes(decoded(key, "key")), ...decodedValue(value) };
   },
-  covers: among("key value lease create_revision mod_revision version"),
+  covers: among("key value lease create_revision mod_revision createRevision modRevision version"),
 };
 
-/** A different form for each database, because keys of two databases must not be mixed. */
-function redisDump(database: unknown): JsonForm {
-  return { name: `redis-dump of database ${database}`, read: fromRedisDump, covers: isOfRedisDump };
+/**
+ * A different form for each database, because keys of two databases must not be mixed. As with a
+ * snapshot, keys keep their database unless it is the `selected` one.
+ */
+function redisDump(database: unknown, selected = 0): JsonForm {
+  const read = (record: Fields): Given | undefined => {
+    const given = fromRedisDump(record);
+    return given && { ...given, db: database === selected ? undefined : databaseOf({ database }) };
+  };
+  return { name: `redis-dump of database ${database}`, read, covers: isOfRedisDump };
 }
 
+export const CHOSEN: Readonly<Record<ImportFormat, JsonForm>> = {
+  cloudflare: CLOUDFLARE,
+  consul: CONSUL,
+  etcd: ETCD,
+  plain: OWN,
+};
+
 /** Returns the form of a record. Two records have the same form if its name is the same. */
-export function formOf(record: Fields): JsonForm {
-  if ("mod_revision" in record && "create_revision" in record) return ETCD;
-  if ("flags" in record && "key" in record) return CONSUL;
-  if ("Flags" in record && "Key" in record) return CONSUL_HTTP;
-  if ("db" in record && "ttl" in record && "size" in record) return redisDump(record["db"]);
+export function formOf(record: Fields, database: number | undefined): JsonForm {
+  const has = (field: string): boolean => field in record;
+  // Programs that print etcd's messages as JSON write `modRevision`.
+  if (has("mod_revision") || has("create_revision") || has("modRevision")) return ETCD;
+  if (has("flags") && has("key")) return CONSUL;
+  if (has("Key") && (has("Flags") || has("ModifyIndex") || has("CreateIndex"))) return CONSUL_HTTP;
+  if (has("db") && has("ttl") && has("size")) return redisDump(record["db"], database);
   return OWN;
 }
 
@@ -119,11 +147,17 @@ function fromCloudflare(record: Fields): Given | LeftOut {
   if (typeof key !== "string") return invalid("it has no key");
   if (typeof value !== "string") return invalid("its value is not a string");
   if (typeof isEncoded !== "boolean") return invalid("its base64 is not true or false");
-  const given: Given = { key, ...(isEncoded ? decodedValue(value) : { value, type: "text" }) };
+  const bytes = isEncoded ? (fromBase64(value) ?? invalid("its value is not base64")) : undefined;
+  const given: Given = { key, ...(bytes ? typedValue(bytes) : { value, type: "text" }) };
   // As at Cloudflare, `expiration` counts only without `expiration_ttl`.
   const ttlMs = secondsInMs(record, "expiration_ttl");
   const endsMs = ttlMs === undefined ? secondsInMs(record, "expiration") : undefined;
   if (endsMs === undefined) return { ...given, ttlMs };
+  // Cloudflare takes a TTL from 60 seconds on, and a date only in the future.
+  if (endsMs >= 60_000 && endsMs < 1e12)
+    invalid(
+      "its expiration is not in seconds since 1970; expiration_ttl takes a number of seconds",
+    );
   const leftMs = endsMs - wallTimeMs();
   return leftMs > 0 ? { ...given, ttlMs: leftMs } : "expired";
 }
@@ -145,6 +179,6 @@ function decodedValue(value: unknown): Pick<Given, "value" | "type"> {
 }
 
 function decoded(text: unknown, what: string): Uint8Array {
-  const bytes = typeof text === "string" ? fromBase64(text) : undefined;
-  return bytes ?? invalid(`its ${what} is not base64`);
+  const bytes = typeof text === "string" ? fromExactBase64(text) : undefined;
+  return bytes ?? invalid(`its ${what} is not base64; --format plain stores text as it is`);
 }

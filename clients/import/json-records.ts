@@ -3,8 +3,9 @@
  * file, so that base64 is never mistaken for text.
  */
 import { InvalidArgumentError } from "../errors.ts";
+import { requireHarmless } from "./dropped-fields.ts";
 import { ArrayReader, type Element, linesIn } from "./json-array.ts";
-import { formOf, type JsonForm } from "./json-forms.ts";
+import { CHOSEN, formOf } from "./json-forms.ts";
 import {
   badPlace,
   type Fields,
@@ -14,6 +15,7 @@ import {
   type Place,
   type ReadItem,
   type ReadItems,
+  type ReadOptions,
   toPiece,
   toRecord,
 } from "./record.ts";
@@ -31,14 +33,14 @@ const COMMENT = /^(?:#|\/[/*])/u;
 const IGNORED_FIELDS_MAX = 20;
 
 class JsonRecords {
-  readonly #chosen: JsonForm | undefined;
+  readonly #options: ReadOptions;
   #ignoredFields: readonly string[] | undefined;
   #form: string | undefined;
   /** The last piece of a collection that is not complete yet. */
   #open: { readonly key: unknown; readonly piece: number; readonly place: Place } | undefined;
 
-  constructor(chosen: JsonForm | undefined) {
-    this.#chosen = chosen;
+  constructor(options: ReadOptions) {
+    this.#options = options;
   }
 
   read(place: Place, json: string): ReadItem {
@@ -46,7 +48,8 @@ class JsonRecords {
       const record = parseRecord(json);
       if (HEADING.test(Object.keys(record).join())) return this.skip(place);
       this.#follow(record, place);
-      const form = this.#chosen ?? formOf(record);
+      const { format, database } = this.#options;
+      const form = format === undefined ? formOf(record, database) : CHOSEN[format];
       if (this.#form === undefined && !("key" in record || "Key" in record)) {
         invalid(`it has no key; ${FORMS}`);
       }
@@ -57,18 +60,23 @@ class JsonRecords {
         );
       }
       const given = form.read(record, json);
+      const dropped = Object.keys(record).filter(
+        (field) => !form.covers(field, record) && record[field] !== null,
+      );
+      for (const field of dropped) requireHarmless(field, record[field], format === undefined);
       if (typeof given !== "object") return { place, form: form.name, record: given };
       const checked = "elements" in given ? toPiece(place, given) : toRecord(place, given);
-      this.#noteIgnored(form, record);
-      return { place, form: form.name, record: checked, ignoredFields: this.#ignoredFields };
+      this.#noteIgnored(dropped);
+      const untyped = form.untyped?.(record);
+      const ignoredFields = this.#ignoredFields;
+      return { place, form: form.name, record: checked, untyped, ignoredFields };
     } catch (error) {
       throw error instanceof InvalidArgumentError ? badPlace(place, error.message) : error;
     }
   }
 
-  #noteIgnored(form: JsonForm, record: Fields): void {
-    for (const field of Object.keys(record)) {
-      if (form.covers(field, record) || record[field] === null) continue;
+  #noteIgnored(fields: readonly string[]): void {
+    for (const field of fields) {
       const known = this.#ignoredFields ?? [];
       if (known.length < IGNORED_FIELDS_MAX && !known.includes(field)) {
         this.#ignoredFields = [...known, field];
@@ -123,8 +131,8 @@ function whyNotJson(text: string): string {
   return isHalf ? "it is not JSON; each record must be on one line (jq -c)" : "it is not JSON";
 }
 
-export async function* lineItems(bytes: Bytes, from: number, chosen?: JsonForm): ReadItems {
-  const records = new JsonRecords(chosen);
+export async function* lineItems(bytes: Bytes, from: number, options: ReadOptions): ReadItems {
+  const records = new JsonRecords(options);
   let number = 0;
   function* itemsIn(lines: readonly Uint8Array[]): Generator<ReadItem> {
     for (const line of lines) {
@@ -144,10 +152,11 @@ export async function* arrayItems(
   bytes: Bytes,
   opening: string,
   from: number,
-  chosen?: JsonForm,
+  options: ReadOptions,
 ): ReadItems {
-  const records = new JsonRecords(chosen);
   const isAnswer = opening.includes('"kvs"');
+  const { format = isAnswer ? "etcd" : undefined } = options;
+  const records = new JsonRecords({ ...options, format });
   const array = new ArrayReader(linesIn(opening) + 1);
   let number = 0;
   let left = opening.length;

@@ -3,7 +3,7 @@ import { Readable } from "node:stream";
 import { afterEach, beforeEach, mock, test } from "node:test";
 import { InvalidArgumentError } from "../errors.ts";
 import { oneByOne, readImport } from "./read-import.ts";
-import type { SnapshotSelection } from "./record.ts";
+import type { ReadOptions, SnapshotSelection } from "./record.ts";
 
 const readItems = (...given: Parameters<typeof readImport>) => oneByOne(readImport(...given));
 
@@ -18,18 +18,20 @@ beforeEach(() => {
 });
 afterEach(() => mock.restoreAll());
 
+type Reading = ReadOptions & { readonly from?: number; readonly step?: number };
+
 /**
  * Returns the records to write and the detected format. `step` is the number of bytes in each piece
  * of the file.
  */
-async function read(file: string | Uint8Array, { from = 1, step = 7 } = {}) {
+async function read(file: string | Uint8Array, { from = 1, step = 7, ...options }: Reading = {}) {
   const bytes = typeof file === "string" ? ENCODER.encode(file) : file;
   const source = (async function* () {
     for (let at = 0; at < bytes.length; at += step) yield bytes.subarray(at, at + step);
   })();
   const records: unknown[] = [];
   let form = "";
-  for await (const item of readItems(source, from)) {
+  for await (const item of readItems(source, from, options)) {
     ({ form } = item);
     if (typeof item.record === "string") records.push(item.record);
     else if (item.record !== undefined) {
@@ -509,7 +511,7 @@ test("Cloudflare's expiry is in seconds, and its TTL goes before its date", asyn
 });
 
 test("every JSON format names the fields that it leaves out, but no bookkeeping", async () => {
-  const pair = { key: "YQ==", value: "Yg==" };
+  const pair = { key: "YQ==", value: "blue" };
   const versions = { revision: 3, createRevision: 2, version: 2, time: 1, principal: "ann" };
   const cases: readonly (readonly [whole: object, lost: object])[] = [
     [
@@ -527,11 +529,139 @@ test("every JSON format names the fields that it leaves out, but no bookkeeping"
       { Flags: 7, Session: "s" },
     ],
     [{ ...pair, create_revision: 1, mod_revision: 1, version: 1 }, { note: 0 }],
-    [{ ...pair, db: 0, ttl: -1, type: "string", size: 4 }, { expireat: 5 }],
+    [{ ...pair, db: 0, ttl: -1, type: "string", size: 4 }, { note: 5 }],
   ];
   for (const [whole, lost] of cases) {
     assert.equal((await itemOf(whole)).ignoredFields, undefined);
     assert.deepEqual((await itemOf({ ...whole, ...lost })).ignoredFields, Object.keys(lost));
   }
   assert.equal((await itemOf({ ...pair, ...new Array(50).fill(1) })).ignoredFields?.length, 20);
+});
+
+const base64 = (text: string): string => Buffer.from(text).toString("base64");
+const PAIRS = [
+  ["shop/color", "red"],
+  ["shop/", ""],
+  ["shop/url", `https://shop.example/${"x".repeat(99)}`],
+] as const;
+
+/** Returns the records as an array, as lines and as a table. */
+function filesOf(records: readonly Readonly<Record<string, unknown>>[]): readonly string[] {
+  const rows = [Object.keys(records[0] ?? {}), ...records.map((record) => Object.values(record))];
+  return [
+    JSON.stringify(records, null, 2),
+    records.map((record) => JSON.stringify(record)).join("\n"),
+    rows.map((row) => row.join()).join("\n"),
+  ];
+}
+
+test("base64 that nothing marks is refused, and decoded or kept once the format is named", async () => {
+  const sources = [
+    ["consul", PAIRS.map(([key, value]) => ({ key, value: base64(value) }))],
+    ["etcd", PAIRS.map(([key, value]) => ({ key: base64(key), value: base64(value), version: 1 }))],
+  ] as const;
+  for (const [format, records] of sources) {
+    for (const file of filesOf(records)) {
+      await assert.rejects(read(file), /its value looks like base64.*--format consul/u, file);
+      assert.deepEqual((await read(file, { format })).records, PAIRS);
+      const kept = records.map(({ key, value }) => [key, value]);
+      assert.deepEqual((await read(file, { format: "plain" })).records, kept);
+    }
+  }
+});
+
+test("a long file of such base64 is refused before its first record", async () => {
+  const lines = Array.from({ length: 500 }, (_, at) => `{"key":"k${at}","value":"cmVk"}\n`);
+  await assert.rejects(readItems(Readable.from(lines)).next(), /^[^:]*: line 1: its value looks/u);
+});
+
+test("words, ids and some base64 among other values are plain text", async () => {
+  const hex = "0123456789abcdef0123456789abcdef";
+  for (const values of [["blue", "true", "1234", hex], ["cmVk", "red"], Array(300).fill(hex)]) {
+    const pairs = values.map((value, at) => [`k${at}`, value]);
+    for (const file of filesOf(pairs.map(([key, value]) => ({ key, value }))))
+      assert.deepEqual((await read(file, { step: 999 })).records, pairs);
+  }
+  assert.deepEqual((await read('{"key":"a","value":"cmVk","type":"text"}')).records, [
+    ["a", "cmVk"],
+  ]);
+});
+
+test("Consul and etcd are recognized by what jq and other programs leave of them", async () => {
+  const pair = { key: "YQ==", value: "cmVk" };
+  const files = [
+    { ...pair, mod_revision: 3, lease: null },
+    { ...pair, createRevision: "2", modRevision: "3", lease: "0" },
+    { kvs: [pair] },
+    { Key: "a", Value: "cm\nVk\n", ModifyIndex: 3, Namespace: "default" },
+    { key: "a", value: "red", lease: 0, ttl: null, expiresAt: null },
+  ];
+  for (const file of files)
+    assert.deepEqual((await read(JSON.stringify(file))).records, [["a", "red"]]);
+  // With `@base64d`, jq has decoded these fields, which a lenient decoder would decode again.
+  const decoded = '{"key":"config","value":"true","mod_revision":3}';
+  await assert.rejects(read(decoded), /its key is not base64; --format plain/u);
+  assert.deepEqual((await read(decoded, { format: "plain" })).records, [["config", "true"]]);
+});
+
+test("a dropped field that names an expiry, an encoding or a database refuses the file", async () => {
+  const names = {
+    "an expiry":
+      "TTL,ttl_seconds,cacheTtl,pttl,expires,Expires At,expirationTtl,exptime,EX,max-age,validUntil",
+    "an encoding": "encoding,valueEncoding,isBase64,b64,compressed",
+    "a database": "db,DB,db_index,namespace,Partition",
+  };
+  for (const [meaning, list] of Object.entries(names)) {
+    for (const name of list.split(",")) {
+      const message = new RegExp(`its field "${name}" names ${meaning}`, "u");
+      const record = { key: "a", value: "red", [name]: 5 };
+      for (const file of filesOf([record])) await assert.rejects(read(file), message, file);
+      for (const format of ["consul", "etcd", "cloudflare", "plain"] as const) {
+        const file = JSON.stringify({ ...record, key: "YQ==", value: "cmVk" });
+        await assert.rejects(read(file, { format }), message, format);
+      }
+      for (const file of filesOf([{ ...record, [name]: null }]))
+        assert.deepEqual((await read(file)).records, [["a", "red"]]);
+    }
+  }
+  await assert.rejects(read("key,value,type\na,red,binary"), /"type" names an encoding/u);
+  await assert.rejects(read('{"key":"a","value":"red","expiration":5}'), /--format cloudflare/u);
+  for (const name of ["note", "title", "settlement", "release", "feedback", "example", "text2"]) {
+    for (const file of filesOf([{ key: "a", value: "red", [name]: 5 }]))
+      assert.deepEqual((await read(file)).records, [["a", "red"]]);
+  }
+});
+
+test("no live key is left out for a time or a lease that means something else", async () => {
+  const seconds = nowMs / 1000 + 86_400;
+  const refused: readonly (readonly [object, RegExp])[] = [
+    [{ expiresAt: seconds }, /its expiresAt .*multiply seconds by 1000/u],
+    [{ expiresAt: 0 }, /its expiresAt .*leave the field out/u],
+    [{ expiresAt: -1 }, /its expiresAt .*leave the field out/u],
+    [{ ttlMs: 0 }, /ttlMs is 0/u],
+    [{ lease: "12 months" }, /its lease is not the id/u],
+    [
+      { type: "hash", elements: [{ name: "a", value: "b", expiresAt: seconds }] },
+      /the expiresAt of a field looks like seconds/u,
+    ],
+  ];
+  for (const [fields, message] of refused)
+    await assert.rejects(read(JSON.stringify({ key: "a", value: "red", ...fields })), message);
+  await assert.rejects(
+    itemOf({ key: "a", value: "b", expiration: 3_600 }, "cloudflare"),
+    /expiration_ttl/u,
+  );
+  const exported = { key: "a", value: "red", type: "text", createRevision: 1, ttlMs: 0 };
+  assert.deepEqual((await read(JSON.stringify(exported))).records, [["a", "red", 1]]);
+});
+
+test("the keys of redis-dump keep their database, unless it is the selected one", async () => {
+  const line = '{"db":2,"key":"a","ttl":-1,"type":"string","value":"red","size":3}';
+  for (const [database, db] of [
+    [undefined, 2],
+    [2, undefined],
+  ]) {
+    const { value } = await readItems(Readable.from([line]), 1, { database }).next();
+    assert.equal(Object(value?.record).db, db);
+  }
 });

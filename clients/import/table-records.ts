@@ -1,15 +1,24 @@
 /** Reads the records of a table with a column for keys and one for values. */
 import { InvalidArgumentError } from "../errors.ts";
 import { type Header, type Row, TableReader } from "./csv.ts";
+import { requireHarmless } from "./dropped-fields.ts";
+import type { JsonForm } from "./json-forms.ts";
 import { badPlace, invalid, type ReadItem, type ReadItems, toRecord } from "./record.ts";
 import { type Bytes, textOf } from "./text.ts";
 
-export async function* tableItems(bytes: Bytes, header: Header, from: number): ReadItems {
-  const { names, separation } = header;
+/** `content` says whether keys and values are in base64. */
+export async function* tableItems(
+  bytes: Bytes,
+  header: Header,
+  from: number,
+  content: JsonForm,
+): ReadItems {
+  const { names, spellings, separation } = header;
   const keyAt = soleColumn(header, "key");
   const valueAt = soleColumn(header, "value");
   const width = names.findLastIndex((name) => name !== "") + 1;
-  const others = names.filter((name) => !["", "key", "value"].includes(name));
+  const dropped = names.flatMap((name, at) => (["", "key", "value"].includes(name) ? [] : at));
+  const others = dropped.map((at) => names[at]);
   const without = others.length === 0 ? "" : `, without ${others.join(", ")}`;
   const form = `CSV with key and value${without}`;
   const table = new TableReader(separation);
@@ -25,7 +34,10 @@ export async function* tableItems(bytes: Bytes, header: Header, from: number): R
     const value = cells[valueAt];
     if (value === undefined) throw badPlace(place, "it has no value");
     try {
-      return { place, form, record: toRecord(place, { key, value, type: "text" }) };
+      for (const at of dropped) requireHarmless(spellings[at] ?? "", cells[at]?.trim() ?? "");
+      const given = content.read({ key, value }, "");
+      if (typeof given !== "object" || "elements" in given) return invalid("it has no value");
+      return { place, form, record: toRecord(place, given), untyped: value };
     } catch (error) {
       throw error instanceof InvalidArgumentError ? badPlace(place, error.message) : error;
     }

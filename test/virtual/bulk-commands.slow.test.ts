@@ -141,7 +141,8 @@ test("a snapshot from a pipe is checked in a temporary file, of which nothing st
 });
 
 test("an import says how many keys had expired", async () => {
-  const file = '{"key":"a","value":"1"}\n{"key":"b","value":"1","ttlMs":5000,"expiresAt":1}\n';
+  const file =
+    '{"key":"a","value":"1"}\n{"key":"b","value":"1","ttlMs":5000,"expiresAt":1000000000000}\n';
   const about = "raft-kv export: 1 key, 1 expired left out; nothing was written\n";
   assert.deepEqual(await run(["import", "--dry-run"], file), [0, "a\t1\n", about]);
   const told = "1 key written up to line 2, 1 expired left out\n";
@@ -169,10 +170,12 @@ test("a bulk file of Cloudflare loses no field in silence, and is read with --fo
     { key: "a", value: "aGVsbG8=", base64: true, metadata: { by: "ann" } },
     { key: "b", value: "2", expiration: 1 },
   ]);
-  const named = /\nfields left out: base64, metadata, expiration; --format cloudflare .*\n$/u;
-  assert.match((await run(["import", "--dry-run"], file))[2], named);
-  assert.match((await run(["import"], file))[2], named);
-  assert.deepEqual(await run(["get", "a"]), [0, "aGVsbG8=\n", ""]);
+  const named = /^record 1 .*"base64" names an encoding, .*--format cloudflare/u;
+  for (const words of [["import", "--dry-run"], ["import"]]) {
+    const [code, , why] = await run(words, file);
+    assert.deepEqual([code, named.test(why)], [3, true], why);
+  }
+  assert.equal((await run(["get", "a"]))[0], 1);
   const again = ["import", "--format", "cloudflare", "--existing", "overwrite"];
   const told = "1 key written up to record 2, 1 expired left out (a bulk file of Cloudflare KV)";
   assert.deepEqual(await run(again, file), [0, "", `${told}\nfields left out: metadata\n`]);

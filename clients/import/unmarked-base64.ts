@@ -1,0 +1,81 @@
+/**
+ * Consul and etcd write values in base64, and people often keep only the fields key and value. Such
+ * a file looks like one of plain text, so it is refused until its format is named.
+ *
+ * Invariant: no record is passed on before the first records have shown which kind the file is.
+ */
+import { fromBase64, toBase64 } from "../encoding/bytes.ts";
+import { badPlace, type ReadItem, type ReadItems, textOrBytes } from "./record.ts";
+
+/** So many values in a row are not base64 by chance. */
+const VALUES_MAX = 100;
+const CHARACTERS_MAX = 1024 * 1024;
+const ITEMS_MAX = 10_000;
+const AMBIGUOUS =
+  "its value looks like base64, and so do the others. --format consul decodes the values, " +
+  "--format etcd also the keys, and --format plain stores them as they are";
+const UNPRINTABLE = /[^\P{C}\t\n\r]/u;
+
+/** Takes only what an encoder writes, with padding, because many words are base64 otherwise. */
+export function fromExactBase64(text: string): Uint8Array | undefined {
+  const joined = text.replaceAll(/[\r\n]/gu, "");
+  const bytes = joined.length % 4 === 0 ? fromBase64(joined) : undefined;
+  if (bytes === undefined || joined.length !== 4 * Math.ceil(bytes.length / 3)) return undefined;
+  const last = bytes.subarray(bytes.length - (bytes.length % 3));
+  return joined.endsWith(toBase64(last)) ? bytes : undefined;
+}
+
+/** Words such as `true`, and hexadecimal ids, are base64 too, but of bytes that mean nothing. */
+function isTelling(text: string, bytes: Uint8Array): boolean {
+  const decoded = textOrBytes(bytes);
+  return text.includes("=") || (typeof decoded === "string" && !UNPRINTABLE.test(decoded));
+}
+
+class Beginning {
+  readonly items: ReadItem[] = [];
+  #telling: ReadItem | undefined;
+  #values = 0;
+  #characters = 0;
+
+  /** Returns whether the file has turned out to be plain. */
+  take(item: ReadItem): boolean {
+    this.items.push(item);
+    const { untyped = "", record } = item;
+    if (item.untyped === undefined && typeof record === "object") return true;
+    if (untyped !== "") {
+      const bytes = fromExactBase64(untyped);
+      if (bytes === undefined) return true;
+      if (isTelling(untyped, bytes)) this.#telling ??= item;
+      this.#values += 1;
+      this.#characters += untyped.length;
+    }
+    const isEnough =
+      this.#values >= VALUES_MAX ||
+      this.#characters >= CHARACTERS_MAX ||
+      this.items.length >= ITEMS_MAX;
+    if (isEnough) this.end();
+    return isEnough;
+  }
+
+  end(): void {
+    if (this.#telling !== undefined) throw badPlace(this.#telling.place, AMBIGUOUS);
+  }
+}
+
+export async function* withoutUnmarkedBase64(chunks: ReadItems): ReadItems {
+  const beginning = new Beginning();
+  let isPlain = false;
+  function* checked(items: Iterable<ReadItem>): Generator<ReadItem> {
+    for (const item of items) {
+      if (isPlain) yield item;
+      else if (beginning.take(item)) {
+        isPlain = true;
+        yield* beginning.items.splice(0);
+      }
+    }
+  }
+  for await (const items of chunks) yield isPlain ? items : checked(items);
+  if (isPlain) return;
+  beginning.end();
+  yield beginning.items;
+}
