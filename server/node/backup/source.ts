@@ -21,6 +21,8 @@ export function placeAt(address: string): Place {
 
 /** The place of a backup whose name a person has chosen. */
 export function placeOfFile(path: string): Place {
+  if (isObjectAddress(path) && path.endsWith("/"))
+    throw new Error(`${path} is a folder; add the name of the backup`);
   const directory = dirname(path);
   return isObjectAddress(path)
     ? new ObjectStore(directory)
