@@ -31,6 +31,7 @@ export type * from "./contract/member-contract.ts";
 export type * from "./contract/queue-contract.ts";
 export { isRefusedByFetch } from "./contract/refused-ports.ts";
 export type { Schema } from "./contract/schema.ts";
+export { shellWord } from "./contract/shell-word.ts";
 export { sizeBytes } from "./contract/size.ts";
 export * from "./contract/status-contract.ts";
 

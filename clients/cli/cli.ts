@@ -15,7 +15,7 @@ import { COMMANDS, type CommandName, commandFirst, isClientCommand, usageOf } fr
 import { completion } from "./completion.ts";
 import { type ClientIo, type Complaint, type Context, complain, EXIT, say } from "./context.ts";
 import { type DiagnosisPorts, diagnose } from "./diagnosis.ts";
-import { doctor } from "./doctor.ts";
+import { doctor, whyStalled } from "./doctor.ts";
 import { timeMs } from "./durations.ts";
 import { globalFetch, ownFetch } from "./fetches.ts";
 import { commandMeant, optionMeant } from "./habits.ts";
@@ -234,7 +234,9 @@ async function explain(error: unknown, io: ClientIo, context: Context | undefine
     context !== undefined && MISUNDERSTANDINGS.has(code)
       ? await diagnose(context.client.endpoints, context.ports)
       : [];
-  const advice = outcome === "unknown" ? [NOT_KNOWN, ...found] : found;
+  const isStalled = context !== undefined && code === "TIMEOUT" && found.length === 0;
+  const causes = isStalled ? await whyStalled(context) : found;
+  const advice = outcome === "unknown" ? [NOT_KNOWN, ...causes] : causes;
   return await fail(outcome === "not_applied" ? EXIT.notApplied : EXIT.unknown, {
     code,
     outcome,

@@ -196,3 +196,14 @@ test("Without a majority, the first advice is not a command that needs one", asy
   cluster.fault = () => said(1, known);
   assert.deepEqual(JSON.parse((await run("doctor -o json"))[1]).findings, known);
 });
+
+test("A command that times out names the full disks, but no unrelated finding", async () => {
+  const { run, cluster } = commandLine();
+  const full = { ...FINDING, code: "no-room", text: "There is no room at node 2 and node 3." };
+  cluster.fault = ({ path }) =>
+    /^\/v1\/(?:kv|sessions)/u.test(path) ? failure("NOT_LEADER") : said(1, [FINDING, full]);
+  for (const line of ["get a", "list a/", "put a 1"]) {
+    const [, , complaint] = await run(line);
+    assert.ok(complaint.includes(full.text) && !complaint.includes(FINDING.text), complaint);
+  }
+});

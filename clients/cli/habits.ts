@@ -3,6 +3,7 @@
  * messages suggest them; they are never executed.
  */
 
+import { shellWord } from "../contract.ts";
 import { nearest } from "../encoding/nearest.ts";
 import {
   COMMANDS,
@@ -208,7 +209,8 @@ export function wordMeant(
 ): string | undefined {
   const typed = words[max] ?? "";
   // The shell must redirect the file to standard input.
-  if (command === "import" && typed !== "") return `import < ${typed.replace(/^@/u, "")}`;
+  if (command === "import" && typed !== "")
+    return `import < ${shellWord(typed.replace(/^@/u, ""))}`;
   const action = `${command} ${(words[0] ?? "").toLowerCase()}`;
   if (typed !== "" && Object.hasOwn(ACTION_HABITS, action)) return ACTION_HABITS[action];
   const own = `${command} ${typed.toLowerCase()}`;

@@ -12,7 +12,7 @@ function member(id: number, changes: Partial<ClusterMember> = {}): ClusterMember
 }
 
 /** A new member becomes a voter after this many requests for the list. */
-function setUp(first: readonly ClusterMember[], looksBeforeVoting = 3) {
+function setUp(first: readonly ClusterMember[], looksBeforeVoting = 3, hasJustFailed = false) {
   const { run, cluster } = commandLine();
   let members = [...first];
   const changes: string[] = [];
@@ -25,6 +25,10 @@ function setUp(first: readonly ClusterMember[], looksBeforeVoting = 3) {
       const votes = ({ role }: ClusterMember) => role === "voter" || looks > looksBeforeVoting;
       members = members.map((each) => (votes(each) ? { ...each, role: "voter" } : each));
       return answer(200, { clusterId: "test", leaderId: 1, quorum, members });
+    }
+    if (path.includes("dryRun")) {
+      const before = { ...quorum, reachable: hasJustFailed ? 2 : 3 };
+      return answer(200, { changed: true, before, after: { ...quorum, reachable: 2 } });
     }
     changes.push(`${method} ${path.split("?")[0]}`);
     const id = Number(/members\/(\d+)/u.exec(path)?.[1]);
@@ -75,6 +79,17 @@ test("a member whose disk was lost goes before it comes back, and one that is th
   const halfWay = setUp([member(1), member(2), member(3, { role: "learner", reachable: false })]);
   await halfWay.run("member replace 3 3=n3:9001/n3:8001");
   assert.deepEqual(halfWay.changes, ["POST /v1/members"], "it was removed before");
+});
+
+test("replace does not trust a member that answered a moment ago, or claim what it has not done", async () => {
+  const failed = setUp(THREE, 3, true);
+  assert.equal((await failed.run("member replace 3 3=n3:9001/n3:8001"))[0], EXIT.ok);
+  assert.deepEqual(failed.changes, ["DELETE /v1/members/3", "POST /v1/members"]);
+  const { run, ids } = setUp(THREE);
+  assert.match((await run("member replace 3 3=n3:9001/n3:8001"))[1], /nothing was replaced/u);
+  assert.match((await run("member replace 9 3=n3:9001/n3:8001"))[1], /9 is not a member/u);
+  assert.equal((await run("member replace 9 4=n4:9001/n4:8001"))[0], EXIT.absent);
+  assert.deepEqual(ids(), [1, 2, 3]);
 });
 
 test("list shows who is down, and how many may fail", async () => {

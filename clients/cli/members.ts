@@ -11,6 +11,7 @@ import type {
   MembersResponse,
   Quorum,
 } from "../contract/member-contract.ts";
+import { shellWord } from "../contract.ts";
 import { UsageError, type Values, wholeNumber } from "./arguments.ts";
 import { type Context, complain, EXIT, say } from "./context.ts";
 import { timeMs } from "./durations.ts";
@@ -124,11 +125,21 @@ async function replace(context: Context, typed: readonly string[], values: Value
   const { client, isJson, signal } = context;
   const old = idOf(typed[0] ?? "");
   const wanted = placeOf(typed[1] ?? "");
-  const { members } = await client.members.list({ signal });
+  const { members, leaderId } = await client.members.list({ signal });
   const present = members.find(({ id }) => id === old);
+  const isBegun = old === wanted.id || members.some(({ id }) => id === wanted.id);
+  if (present === undefined && !isBegun) {
+    const message = `${old} is not a member, so nothing was replaced; \`member add\` only adds one`;
+    await complain(context, { code: "NOT_FOUND", message, outcome: "not_applied" });
+    return EXIT.absent;
+  }
   // A wiped disk is refused under its old id, so the member must be removed before it is added
   // again.
-  const isWiped = old === wanted.id && present?.role === "voter" && !present.reachable;
+  const isWiped =
+    old === wanted.id &&
+    present?.role === "voter" &&
+    old !== leaderId &&
+    !(await storesEntries(context, present));
   if (isWiped) await client.members.remove(old, { signal });
   const { join } = await client.members.add(wanted, { signal });
   const isThere = members.some((each) => each.id === wanted.id && each.reachable) && !isWiped;
@@ -138,11 +149,25 @@ async function replace(context: Context, typed: readonly string[], values: Value
   if (!(await untilItVotes(context, wanted.id, values))) return EXIT.notApplied;
   if (old === wanted.id) {
     const now = await client.members.list({ signal });
-    const done = { changed: isWiped, after: now.quorum, members: now.members };
-    return await tell(context, values, done, `member ${old} votes`);
+    const changed = isWiped || present?.role !== "voter";
+    const done = { changed, after: now.quorum, members: now.members };
+    const how = changed ? "" : " and has its data, so nothing was replaced";
+    return await tell(context, values, done, `member ${old} votes${how}`);
   }
   const done = await client.members.remove(old, { signal });
-  return await tell(context, values, done, `member ${wanted.id} has replaced member ${old}`);
+  const what =
+    present === undefined ? `votes, and ${old} is not a member` : `has replaced member ${old}`;
+  return await tell(context, values, done, `member ${wanted.id} ${what}`);
+}
+
+/**
+ * A member that has just failed still counts as reachable. The preview of a change counts only the
+ * voters that store an entry now.
+ */
+async function storesEntries({ client, signal }: Context, voter: ClusterMember): Promise<boolean> {
+  if (!voter.reachable) return false;
+  const { before, after } = await client.members.remove(voter.id, { dryRun: true, signal });
+  return before?.reachable !== after?.reachable;
 }
 
 async function untilItVotes(context: Context, id: number, values: Values): Promise<boolean> {
@@ -211,7 +236,7 @@ function doneLines(
 /** The line has no options, since only the new machine knows its files and ports. */
 function startText(join: string | undefined): string {
   return (
-    `start it on its machine: raft-kv join ${join}\n` +
+    `start it on its machine: raft-kv join ${shellWord(String(join))}\n` +
     "it takes --peer-secret-file, --data, TLS and ports like any node: as flags, or from RAFT_KV_CONFIG"
   );
 }

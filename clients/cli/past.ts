@@ -1,12 +1,12 @@
 /** The commands for the history: the changes since a revision, and reverting one. */
 import type { Transaction } from "../calls/transaction.ts";
 import type { WatchedChange } from "../calls/watch-message.ts";
-import { LIMITS } from "../contract.ts";
+import { type KeyRecord, LIMITS } from "../contract.ts";
 import { shown } from "../encoding/escapes.ts";
 import { afterKey, type Key, keyBytes } from "../encoding/key.ts";
 import type { Entry } from "../entry.ts";
-import { CompactedError } from "../errors.ts";
-import type { Condition } from "../options.ts";
+import { CompactedError, RefusedError } from "../errors.ts";
+import type { Condition, ExportOptions, PutOptions } from "../options.ts";
 import { wholeNumber } from "./arguments.ts";
 import { A_COLLECTION, tellOfCollections } from "./collections.ts";
 import { type Context, complain, EXIT, say } from "./context.ts";
@@ -171,35 +171,44 @@ async function revert(
     const { succeeded } = await ifUnchanged(context, batch, revision).commit({ signal });
     if (!succeeded) return await refuse(WRITTEN_SINCE);
   }
-  let done = 0;
+  const restored: Before[] = [];
   let written = revision;
   for (const batch of batches) {
-    const restored = await restore(context, batch, revision);
-    if (restored === undefined) {
-      const most = `; ${done} of ${restorable.length} keys are as before`;
-      return await refuse(`${WRITTEN_SINCE}${done === 0 ? "" : most}`);
+    const step = await restoreLiving(context, batch, revision);
+    if (step === undefined) {
+      const most = `; ${restored.length} of ${restorable.length} keys are as before`;
+      return await refuse(`${WRITTEN_SINCE}${restored.length === 0 ? "" : most}`);
     }
-    done += batch.length;
-    written = restored;
+    restored.push(...step.restored);
+    written = step.revision ?? written;
   }
-  await tellOfUndone(context, all, written);
+  if (restored.length === 0)
+    return await refuse(`the values before revision ${revision} have expired; nothing changed`);
+  await tellOfUndone(context, all, new Set(restored), written);
   return EXIT.ok;
 }
 
-async function tellOfUndone({ io, isJson }: Context, all: readonly Before[], revision: number) {
-  const keys = all.filter((before) => !hasExpired(before)).map(({ key }) => key);
+async function tellOfUndone(
+  { io, isJson }: Context,
+  all: readonly Before[],
+  restored: ReadonlySet<Before>,
+  revision: number,
+) {
+  const keys = all.filter((before) => restored.has(before)).map(({ key }) => key);
   const text = `${keys.map(shown).join("\n")}\nas before, revision ${revision}`;
-  const expired = all.filter(hasExpired).map(({ key }) => key);
-  const left = expired.length > 0 ? expired.map(jsonKey) : undefined;
-  const json = jsonLine({ keys: keys.map(jsonKey), revision, expired: left });
+  const others = all.filter((before) => !restored.has(before));
+  const expired = others.length > 0 ? others.map(({ key }) => jsonKey(key)) : undefined;
+  const json = jsonLine({ keys: keys.map(jsonKey), revision, expired });
   await write(io.stdout, `${isJson ? json : text}\n`);
-  for (const key of isJson ? [] : expired)
-    await say(io, `left as it is, because its earlier value has expired: ${shown(key)}`);
+  for (const { key, lease } of isJson ? [] : others) {
+    const why = lease === undefined ? "has expired" : "had a lease that it cannot get again";
+    await say(io, `left as it is, because its earlier value ${why}: ${shown(key)}`);
+  }
 }
 
 /** What has expired stays gone, and must not keep the other keys of its revision from returning. */
-function hasExpired({ entry }: Before): boolean {
-  return entry?.ttlMs === 0;
+function hasExpired({ entry, lease }: Before): boolean {
+  return entry?.ttlMs === 0 || lease === "of-etcd";
 }
 
 const WRITTEN_SINCE = "keys of that revision were written again since; nothing changed";
@@ -217,6 +226,27 @@ function explainLoss(error: unknown, revision: number): never {
 interface Before {
   readonly key: Key;
   readonly entry: Entry | undefined;
+  /** A client of etcd may choose an id that no write over HTTP can name. */
+  readonly lease?: { readonly id: number } | "of-etcd" | undefined;
+}
+
+function lifeOf({ entry, lease }: Before): Pick<PutOptions, "lease" | "ttlMs"> {
+  return typeof lease === "object" ? { lease } : { ttlMs: entry?.ttlMs };
+}
+
+/** A batch has at most one lease. If that has ended, the other keys return without its keys. */
+async function restoreLiving(context: Context, batch: readonly Before[], before: number) {
+  const attempt = async (restored: readonly Before[]) => {
+    if (restored.length === 0) return { restored, revision: undefined };
+    const revision = await restore(context, restored, before);
+    return revision === undefined ? undefined : { restored, revision };
+  };
+  try {
+    return await attempt(batch);
+  } catch (error) {
+    if (!(error instanceof RefusedError && error.code === "NO_SUCH_LEASE")) throw error;
+    return await attempt(batch.filter(({ lease }) => lease === undefined));
+  }
 }
 
 function ifUnchanged({ client }: Context, batch: readonly Before[], revision: number): Transaction {
@@ -233,11 +263,12 @@ async function restore(
 ): Promise<number | undefined> {
   const { signal } = context;
   const txn = ifUnchanged(context, batch, revision);
-  for (const { key, entry } of batch) {
+  for (const before of batch) {
+    const { key, entry } = before;
     if (entry === undefined) txn.delete(key);
-    else if (isLarge(entry)) return await restoreLarge(context, entry, revision);
+    else if (isLarge(entry)) return await restoreLarge(context, entry, lifeOf(before), revision);
     // On the command line, JSON is the text that was stored.
-    else txn.put(key, textOf(entry), { type: entry.type, ttlMs: entry.ttlMs });
+    else txn.put(key, textOf(entry), { type: entry.type, ...lifeOf(before) });
   }
   const answer = await txn.commit({ signal });
   return answer.succeeded ? answer.revision : undefined;
@@ -251,16 +282,17 @@ function isLarge(entry: Entry): boolean {
 async function restoreLarge(
   context: Context,
   entry: Entry,
+  life: ReturnType<typeof lifeOf>,
   revision: number,
 ): Promise<number | undefined> {
   const { client, signal } = context;
-  const { key, type, ttlMs } = entry;
+  const { key, type } = entry;
   // The check comes second, so that it confirms the count.
   const exists = (await client.count({ start: key, end: afterKey(key), signal })) > 0;
   const check = ifUnchanged(context, [{ key, entry }], revision);
   if (!(await check.commit({ signal })).succeeded) return undefined;
   const condition: Condition = exists ? { ifRevision: revision } : { ifAbsent: true };
-  const answer = await client.put(key, textOf(entry), { type, ttlMs, signal, ...condition });
+  const answer = await client.put(key, textOf(entry), { type, ...life, signal, ...condition });
   return answer.ok ? answer.revision : undefined;
 }
 
@@ -270,26 +302,46 @@ async function recordsBefore(
   revision: number,
 ): Promise<readonly Before[]> {
   const options = { revision: revision - 1, signal };
-  const read = (key: Key) =>
-    options.revision === BEGINNING ? undefined : client.get(key, options);
+  const read = async (key: Key): Promise<Before> => {
+    const entry = options.revision === BEGINNING ? undefined : await client.get(key, options);
+    const mayHaveLease = entry !== undefined && entry.ttlMs === undefined;
+    return { key, entry, lease: mayHaveLease ? await leaseOf(client, key, options) : undefined };
+  };
   const all: Before[] = [];
   for (let at = 0; at < keys.length; at += READS_AT_ONCE) {
     const some = keys.slice(at, at + READS_AT_ONCE);
-    all.push(...(await Promise.all(some.map(async (key) => ({ key, entry: await read(key) })))));
+    all.push(...(await Promise.all(some.map(read))));
   }
   return all;
 }
 
+/** An entry does not name its lease, but a line of an export does. */
+async function leaseOf(
+  client: Context["client"],
+  key: Key,
+  options: Pick<ExportOptions, "revision" | "signal">,
+): Promise<Before["lease"]> {
+  const range = { ...options, start: key, end: afterKey(key), stringsOnly: true };
+  let text = "";
+  for await (const { bytes } of client.exportLines(range)) text += new TextDecoder().decode(bytes);
+  const { lease, leaseId }: Partial<KeyRecord> = JSON.parse(text);
+  if (leaseId !== undefined) return "of-etcd";
+  return lease === undefined ? undefined : { id: lease };
+}
+
 function batchesOf(all: readonly Before[]): readonly (readonly Before[])[] {
+  const idOf = (before: Before | undefined) =>
+    typeof before?.lease === "object" ? before.lease.id : 0;
   const batches: Before[][] = [];
   let bytes = 0;
-  for (const before of all) {
+  for (const before of all.toSorted((one, other) => idOf(one) - idOf(other))) {
     const valueLength = before.entry === undefined ? 0 : textOf(before.entry).length;
     // The condition names the key twice, and the write once.
     const length = valueLength + 3 * before.key.length;
     const last = batches.at(-1);
     const isFull = last?.length === BATCH_KEYS || bytes + length > BATCH_BYTES;
-    if (last === undefined || isFull) {
+    const hasOtherLease = ![0, idOf(before)].includes(idOf(last?.at(-1)));
+    if (last === undefined || isFull || hasOtherLease) {
       batches.push([before]);
       bytes = length;
     } else {

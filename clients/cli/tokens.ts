@@ -1,7 +1,9 @@
 /** The commands for tokens and roles, and the token of a command line. */
+
 import { readFileSync } from "node:fs";
 import { RIGHTS } from "../contract/access-contract.ts";
 import type { TokenInfo, TokenLimits, TokenRole } from "../contract.ts";
+import { shellWord } from "../contract.ts";
 import { shown } from "../encoding/escapes.ts";
 import { KvClientError } from "../errors.ts";
 import { byteCount, UsageError, type Values, wholeNumber } from "./arguments.ts";
@@ -97,7 +99,7 @@ async function tellOfMissingRoles({ client, io }: Context, names: readonly strin
     const known = (await client.admin.roles()).map(({ name }) => name);
     for (const name of names) {
       if (known.includes(name)) continue;
-      const create = `raft-kv role ${name} --allow RIGHTS:PREFIX`;
+      const create = `raft-kv role ${shellWord(name)} --allow RIGHTS:PREFIX`;
       await say(
         io,
         `there is no role ${name} yet, so it gives no permissions; to create it: ${create}`,

@@ -1,8 +1,10 @@
 /** The commands that write: put, del, txn and lock. */
+
 import { existsSync } from "node:fs";
 import { deletedBefore, UndecidedDeletionError } from "../calls/listing.ts";
 import { whereabouts } from "../calls/whereabouts.ts";
 import { durationText } from "../contract/duration.ts";
+import { shellWord } from "../contract.ts";
 import { shownJson } from "../encoding/escapes.ts";
 import type { Key } from "../encoding/key.ts";
 import { quoted } from "../encoding/shell-word.ts";
@@ -58,7 +60,10 @@ export async function put(
 async function tellOfFile(io: ClientIo, key: string, text: string): Promise<void> {
   const file = text.slice(1);
   if (!text.startsWith("@") || !existsSync(file)) return;
-  await say(io, `the value is the text ${text}; for the file: put ${key} - < ${file}`);
+  await say(
+    io,
+    `the value is the text ${text}; for the file: put ${shellWord(key)} - < ${shellWord(file)}`,
+  );
 }
 
 export async function del(context: Context, [typed]: readonly string[], values: Values) {

@@ -6,7 +6,7 @@
 
 import { realpath } from "node:fs/promises";
 import { basename, dirname } from "node:path";
-import { quoted } from "../../../clients/encoding/shell-word.ts";
+import { shellWord } from "../../../clients/contract.ts";
 import { type Entry, forEachCommand } from "../../../raft/index.ts";
 import { isBackupNote } from "../../api/access/backup-notes.ts";
 import { CLOCK_OFFSET } from "../../kv/3-execution/system/system-space.ts";
@@ -19,8 +19,6 @@ import { isObjectAddress } from "./object-store.ts";
 import { placeAt, readBackup } from "./source.ts";
 
 const BEFORE_0_6 = /^0\.[0-5]\./u;
-/** A shell takes this without quotes. */
-const PLAIN_WORD = /^[\w./:@%+=,-]+$/u;
 
 /** Rejects unless the backup may be restored. That needs no right to list the backup's place. */
 export async function refuseLaterWrites(
@@ -44,8 +42,7 @@ export async function refuseLaterWrites(
   const problem = await problemOf(addresses, archive.index);
   if (problem === undefined) return;
   // The advice names the file, since the newest backup of its place may be another cluster's.
-  const word = PLAIN_WORD.test(file) ? file : quoted(file);
-  const rewind = `raft-kv rewind ${word} chosen.backup`;
+  const rewind = `raft-kv rewind ${shellWord(file)} chosen.backup`;
   throw new Error(
     `the journal beside ${file} ${problem}. Choose a moment, and restore chosen.backup instead: ` +
       `\`${rewind} --time latest\` keeps all later writes, and \`${rewind} --revision ${archive.revision}\` drops them`,

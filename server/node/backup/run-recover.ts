@@ -1,4 +1,5 @@
 /** The command `raft-kv recover`: its arguments and messages. */
+import { shellWord } from "../../../clients/contract.ts";
 import { clusterIdOf } from "../../replica/members/cluster-id.ts";
 import { recoverHelp } from "../settings/cli-help.ts";
 import { serverSchema } from "../settings/config.ts";
@@ -44,7 +45,7 @@ function report(found: Recovered, file: string): readonly string[] {
       ({ file: where, offset }) => `Damaged: ${where} at ${offset}; the backup ends before that.`,
     ),
     "To create a new cluster from it, with an empty --data:",
-    `  raft-kv server --id ${id} --cluster ${place} --restore ${file} --data DIR`,
+    `  raft-kv server --id ${id} --cluster ${shellWord(place)} --restore ${shellWord(file)} --data DIR`,
     ...joinLines(found),
     "Then add nodes with `raft-kv member add`.",
   ];
@@ -60,7 +61,7 @@ function joinLines({ own, backup }: Recovered): readonly string[] {
   );
   return [
     "Once it serves, restart it with this line, which never bootstraps another cluster:",
-    `  raft-kv join ${memberText(own)}@${clusterId} --data DIR --peer-secret-file DIR/peer-secret`,
+    `  raft-kv join ${shellWord(`${memberText(own)}@${clusterId}`)} --data DIR --peer-secret-file DIR/peer-secret`,
     "If you restore with other addresses, --token or --restore-clock, `member add` prints the line.",
     "If this node loses its disk later, it needs the longer line that `member replace` prints.",
   ];

@@ -2,8 +2,10 @@
  * `raft-kv dev`: runs a whole cluster in one terminal, and accepts commands from a second one. The
  * nodes are ordinary servers, and requests do not pass through this process.
  */
+
 import { accessSync, constants, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, sep } from "node:path";
+import { shellWord } from "../../../clients/contract.ts";
 import { loadPeerSecrets } from "../../replica/peer/security/peer-secret.ts";
 import { devHelp } from "../settings/cli-help.ts";
 import { asksForHelp, ConfigError, type OptionSources } from "../settings/options.ts";
@@ -82,7 +84,8 @@ async function runControl(request: ControlRequest, sources: OptionSources): Prom
 async function runCluster(sources: OptionSources, script: string): Promise<number> {
   const plan = planDevCluster(sources);
   const program = `${spellCommand(script)} dev`;
-  const where = plan.dataDirectory === DATA_DEFAULT ? "" : ` --data ${plan.dataDirectory}`;
+  const where =
+    plan.dataDirectory === DATA_DEFAULT ? "" : ` --data ${pathWord(plan.dataDirectory)}`;
   const spell = (words: string) => `${program} ${words}${where}`;
   const running = await askSupervisor(plan.dataDirectory, { action: "list", node: undefined });
   if (running !== undefined) {
@@ -126,9 +129,15 @@ function spellCommand(script: string): string {
   const launcher = join(dirname(script), "..", "..", "raft-kv");
   // The launcher is a shell script, which Windows cannot run.
   const hasLauncher = process.platform !== "win32" && existsSync(launcher);
-  if (!hasLauncher) return `node ${relative(process.cwd(), script)}`;
+  if (!hasLauncher) return `node ${pathWord(relative(process.cwd(), script))}`;
   const path = relative(process.cwd(), launcher);
-  return path.startsWith(".") ? path : `./${path}`;
+  return pathWord(path.startsWith(".") ? path : `./${path}`);
+}
+
+/** The shells of Windows agree only on double quotes, which no path there can contain. */
+function pathWord(path: string): string {
+  if (process.platform !== "win32") return shellWord(path);
+  return /^[\w.:\\/-]+$/u.test(path) ? path : `"${path}"`;
 }
 
 function prepareDirectory(path: string): void {

@@ -3,6 +3,7 @@
  * `4=10.0.0.4:9004/10.0.0.4:8004@0123…`. It is not secret, because members also authenticate with
  * the peer secret.
  */
+import { shellWord } from "../../../clients/contract.ts";
 import type { Member } from "../../../raft/index.ts";
 import {
   formatCluster,
@@ -30,7 +31,7 @@ export function founderAdvice(
   clusterId: string,
 ): string {
   const line = formatInvitation({ id, peer, client }, clusterId);
-  return `From now on, start node ${id} with \`raft-kv join ${line}\`, or the setting join, and without --cluster and --restore. Keep its other options, and name its --peer-secret-file, which by default is peer-secret in the --data of raft-kv server or raft-kv dev.`;
+  return `From now on, start node ${id} with \`raft-kv join ${shellWord(line)}\`, or the setting join, and without --cluster and --restore. Keep its other options, and name its --peer-secret-file, which by default is peer-secret in the --data of raft-kv server or raft-kv dev.`;
 }
 
 /** Returns undefined for an invalid text. */

@@ -1,4 +1,5 @@
 /** Explains why a node does not vote or serve yet, and what to do about it. */
+import { shellWord } from "../../../clients/contract.ts";
 import type { NodeId } from "../../../raft/index.ts";
 import type { EventCode } from "../../platform/event-code.ts";
 import type { SnapshotProgress } from "../peer/index.ts";
@@ -98,7 +99,11 @@ export function explainDoubt({ kind, members }: Doubt, own: string): StartDoubt 
   const told = members.length === 0 ? text : `${text} (${members.join(", ")})`;
   if (kind === "older") return { text: told, advice, adviceKind: "old-cluster" };
   if (!LOST_DISK.includes(kind)) return { text: told, advice };
-  return { text: told, advice: `${advice} raft-kv member replace ${own}`, adviceKind: "lost-disk" };
+  return {
+    text: told,
+    advice: `${advice} raft-kv member replace ${own.split(" ").map(shellWord).join(" ")}`,
+    adviceKind: "lost-disk",
+  };
 }
 
 export function eventOfDoubt({ kind }: Doubt): EventCode {

@@ -2,7 +2,9 @@
  * The possible membership changes: each as an API call, first with a preview, and as the equivalent
  * command.
  */
+
 import type { MembersChangedResponse } from "../../../clients/contract.ts";
+import { shellWord } from "../../../clients/contract.ts";
 import { call, type Refused } from "../api.ts";
 
 export const KINDS = ["add", "remove", "move", "promote", "transfer"] as const;
@@ -61,9 +63,9 @@ function requestOf(change: Change): Request {
 export function commandOf(change: Change): string {
   const { kind, id, peerAddress, clientAddress, isObserver } = change;
   if (kind === "transfer") return `raft-kv transfer ${id}`;
-  const place = needsAddresses(change) ? `=${peerAddress}/${clientAddress}` : "";
+  const place = needsAddresses(change) ? `${id}=${peerAddress}/${clientAddress}` : `${id}`;
   const more = kind === "add" && isObserver ? " --observer" : "";
-  return `raft-kv member ${kind} ${id}${place}${more}`;
+  return `raft-kv member ${kind} ${shellWord(place)}${more}`;
 }
 
 /** Returns the text of the button that makes the change. */

@@ -2,9 +2,11 @@
  * Plans a membership change: first it shows the effects, which the leader computes, and only then a
  * button to make the change. Every edit in the form invalidates the preview.
  */
+
 import { type ComponentChild, h } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { MembersChangedResponse, MemberView, Quorum } from "../../../clients/contract.ts";
+import { shellWord } from "../../../clients/contract.ts";
 import { isRefused, type Refused } from "../api.ts";
 import { copied } from "../copied.ts";
 import { spelled } from "../words.ts";
@@ -229,7 +231,7 @@ function done({ changed, after, join }: MembersChangedResponse, change: Change):
     h("p", { class: "told" }, h("b", {}, told), after ? ` ${mayFailText(after)}.` : ""),
     join !== undefined && [
       h("p", { class: "note" }, `Start node ${change.id} on its machine:`),
-      h(copied, { text: `raft-kv join ${join}` }),
+      h(copied, { text: `raft-kv join ${shellWord(join)}` }),
       h("p", { class: "note" }, JOIN_OPTIONS),
     ],
   ];

@@ -6,7 +6,15 @@ export const DATE_MS_MAX = 253_402_300_799_999;
 
 export const A_DATE = "a date with a time zone, like 2030-01-31T09:00:00Z";
 
-export const dateText = z.iso.datetime({ offset: true, error: `must be ${A_DATE}` });
+const LOST_PLUS = /:\d\d(?:\.\d+)? \d\d:?\d\d$/u;
+
+export const dateText = z.iso.datetime({
+  offset: true,
+  error: ({ input }) =>
+    LOST_PLUS.test(String(input))
+      ? "has a space for the + of its time zone; in a URL, write + as %2B"
+      : `must be ${A_DATE}`,
+});
 
 /** For a valid `dateText`. Dates before 1970 are all in the past. */
 export function dateMs(text: string): number {
