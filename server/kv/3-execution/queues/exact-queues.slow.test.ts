@@ -216,7 +216,8 @@ test("The job of a Redis consumer has its slot until a claim takes the job over"
     assert.equal(queue.view().nextStart(1_000), queue.log.time + 1_000);
     queue.log.wait(1_000);
     const started = drain(queue);
-    assert.deepEqual(eachLane === ORDERED ? started : started.toSorted(), ids);
+    // Without an order, the job that was taken over waits behind the other one.
+    assert.deepEqual(started, eachLane === ORDERED ? ids : ids.toReversed());
   }
 });
 
