@@ -1,7 +1,8 @@
 /** Lets a transaction find the name and the options of a queue object, which keeps them private. */
-import { isBytes } from "../encoding/any-value.ts";
+import { isBytes, nameOf } from "../encoding/any-value.ts";
 import type { Key } from "../encoding/key.ts";
 import { InvalidArgumentError } from "../errors.ts";
+import type { Name } from "../options.ts";
 import type { ClusterCaller } from "../transport/caller.ts";
 import type { QueueTarget } from "./jobs.ts";
 
@@ -19,10 +20,12 @@ export function registerQueue(queue: object, target: QueueTarget): void {
 /** The same name means another queue in another database, and may do so for another client. */
 export function queueFor(
   caller: ClusterCaller,
-  queue: Key | QueueOf<never>,
+  queue: Key | Name | QueueOf<never>,
 ): Pick<QueueTarget, "serializer"> & { readonly name: Key } {
   if (typeof queue === "string" || isBytes(queue))
     return { name: queue, serializer: caller.serializer };
+  if (typeof queue === "number" || typeof queue === "bigint")
+    return queueFor(caller, nameOf("the name of a queue", queue));
   const target = TARGETS.get(queue);
   if (target?.caller === caller) return target;
   if (target === undefined)

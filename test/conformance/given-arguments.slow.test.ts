@@ -172,3 +172,20 @@ test("A client remembers the names of its first 1,000 collections", () => {
   for (const at of [0, 999]) assert.throws(() => kv.collection(`cards/${at}/old`), INVALID);
   kv.collection("cards/1000/old");
 });
+
+test("The types take a number as an id and as a name", async () => {
+  const kv = openKv(":memory:");
+  const orders = kv.collection<number>(2027);
+  await orders.put(17, 1);
+  await orders.update(17n, (count = 0) => count + 1);
+  assert.deepEqual(await orders.getMany([17]), [await orders.get(17)]);
+  assert.equal((await kv.get("2027/17"))?.value, 2);
+  assert.ok((await orders.delete(17)).deleted);
+  await kv.txn().ifItem(orders, 1, undefined).putItem(orders, 1, 1).deleteItem(orders, 2).commit();
+  await kv.queue(17).add(1);
+  await kv.txn().enqueue(17, 2).commit();
+  assert.equal((await kv.queue("17").counts()).waiting, 2);
+  assert.equal((await kv.queues())[0]?.key, "17");
+  assert.equal(await kv.lock(17, ({ name }) => name), "17");
+  await (await kv.elect(17)).release();
+});

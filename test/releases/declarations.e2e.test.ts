@@ -41,6 +41,23 @@ const ACCEPTED: readonly string[] = [
   "raft-kv/memory MemoryOptions: lost field edition",
   "raft-kv/node NodeOptions.client: lost field edition",
   "raft-kv/memory MemoryOptions.client: lost field edition",
+  "raft-kv Collection.get(id): string became union",
+  "raft-kv Collection.put(id): string became union",
+  "raft-kv Collection.delete(id): string became union",
+  "raft-kv Collection.update(id): string became union",
+  "raft-kv Transaction.ifItem(id): string became union",
+  "raft-kv Transaction.putItem(id): string became union",
+  "raft-kv Transaction.deleteItem(id): string became union",
+  "raft-kv KvClient.collection(name): string became union",
+  "raft-kv KvClient.queue(name): string became union",
+  "raft-kv KvClient.lock(name): string became union",
+  "raft-kv KvClient.elect(name): string became union",
+  "raft-kv Collection.getMany(ids): string became union",
+  "raft-kv Transaction.ifItem(collection).get(id): string became union",
+  "raft-kv Transaction.ifItem(collection).put(id): string became union",
+  "raft-kv Transaction.ifItem(collection).delete(id): string became union",
+  "raft-kv Transaction.ifItem(collection).update(id): string became union",
+  "raft-kv Transaction.ifItem(collection).getMany(ids): string became union",
 ];
 
 test("The published declarations have not changed since the last release", () => {
