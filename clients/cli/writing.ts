@@ -1,11 +1,11 @@
 /** The commands that write: put, del, txn and lock. */
 
 import { existsSync } from "node:fs";
-import { deletedBefore, UndecidedDeletionError } from "../calls/listing.ts";
+import { deletedBefore } from "../calls/listing.ts";
 import { whereabouts } from "../calls/whereabouts.ts";
 import { durationText } from "../contract/duration.ts";
 import { shellWord } from "../contract.ts";
-import { shownJson } from "../encoding/escapes.ts";
+import { shown, shownJson } from "../encoding/escapes.ts";
 import type { Key } from "../encoding/key.ts";
 import { quoted } from "../encoding/shell-word.ts";
 import { KvClientError } from "../errors.ts";
@@ -80,17 +80,26 @@ export async function del(context: Context, [typed]: readonly string[], values: 
       throw new UsageError("a condition applies to one key, and not to --prefix or --all");
     return await delRange(context, typed, values);
   }
-  if (collectionsOf(values) !== undefined) {
-    throw new UsageError("--collections and --strings-only need --prefix or --all");
-  }
+  const collections = collectionsOf(values);
+  if (collections === false) throw new UsageError("--strings-only needs --prefix or --all");
   const key = typedKey(typed);
-  const result = await client.delete(key, { ...conditionOf(values), lock, signal });
+  const options = { ...conditionOf(values), collections, lock, signal };
+  const result = await client.delete(key, options).catch((error: unknown) => {
+    if (!meetsCollection(error)) throw error;
+    throw new UsageError(
+      `${shown(key)} is a queue or a Redis type; add --collections to delete it`,
+    );
+  });
   if (!result.ok) return await conditionFailed(result, key, context);
   const { deleted, revision } = result;
   if (isJson) await write(io.stdout, `${jsonLine({ deleted: deleted ? 1 : 0, revision })}\n`);
   if (!deleted) return isJson ? EXIT.absent : await absent(key, context);
   if (!isJson) await write(io.stdout, `deleted, revision ${revision}\n`);
   return EXIT.ok;
+}
+
+function meetsCollection(error: unknown): boolean {
+  return error instanceof KvClientError && error.code === "WRONG_TYPE";
 }
 
 function collectionsOf({ collections, "strings-only": stringsOnly }: Values): boolean | undefined {
@@ -120,12 +129,12 @@ async function delRange(context: Context, typed: string | undefined, values: Val
     if (revisions !== undefined && !isJson) await say(io, undo(revisions));
     return deleted > 0 ? EXIT.ok : EXIT.absent;
   } catch (error) {
-    if (error instanceof UndecidedDeletionError) {
+    const parts = deletedBefore.get(Object(error));
+    if (parts === undefined && meetsCollection(error)) {
       throw new UsageError(
-        `nothing was deleted, because ${error.why}; add --collections to delete such keys, too, or --strings-only to keep them`,
+        "nothing was deleted, because the range has queues, hashes or other collections; add --collections to delete such keys, too, or --strings-only to keep them",
       );
     }
-    const parts = deletedBefore.get(Object(error));
     if (parts === undefined || !(error instanceof KvClientError)) throw error;
     const gone = `the deletion is only partly done: at least ${parts.deleted} keys are gone`;
     const advice = [`${gone}; repeat the command to finish it`, undo(parts.revisions)];

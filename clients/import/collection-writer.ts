@@ -17,6 +17,7 @@ import type {
   CallOptions,
   ChangeOptions,
   ConditionFailed,
+  DeleteOptions,
   GuardedOptions,
 } from "../options.ts";
 import type { CollectionPiece } from "./piece.ts";
@@ -30,7 +31,7 @@ export interface CollectionPorts {
     change: ElementChange,
     options: ChangeOptions & AnyCondition,
   ): Promise<ElementsChanged | ConditionFailed>;
-  delete(key: Key, options: CallOptions): Promise<unknown>;
+  delete(key: Key, options: CallOptions & DeleteOptions): Promise<unknown>;
 }
 
 /** One call is short, so that other clients do not wait long. */
@@ -77,7 +78,7 @@ export class CollectionWriter {
     const temporary = this.#temporary;
     this.#temporary = undefined;
     try {
-      if (temporary !== undefined) await this.#ports.delete(temporary, {});
+      if (temporary !== undefined) await this.#ports.delete(temporary, { collections: true });
     } catch (error) {
       // The import reports its first failure, and the key expires.
       if (!(error instanceof KvClientError)) throw error;

@@ -104,7 +104,7 @@ async function compareClaims(ours: System, claims: number, many: number, rounds:
         return await costOfClaims(ours, small, claims);
       };
       await compare(name, () => costOfClaims(ours, large, claims), ofSmall, rounds);
-      await kv.delete(name);
+      await kv.delete(name, { collections: true });
     }
   } finally {
     await kv.close();

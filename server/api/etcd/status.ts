@@ -285,8 +285,9 @@ const FAILURES: Readonly<Record<Refused["reason"], Status>> = {
   "wrong-type": invalid("raft-kv: the key has a collection of Redis clients, and no value"),
   "has-collection": invalid(
     "raft-kv: the key has a collection, such as a queue or a hash, which a put does not replace; " +
-      "delete it with raft-kv del",
+      "delete it with raft-kv del --collections",
   ),
+  "meets-collection": KEY_NOT_FOUND,
   "has-lanes": KEY_NOT_FOUND,
   "not-comparable": KEY_NOT_FOUND,
   "other-window": KEY_NOT_FOUND,

@@ -10,6 +10,7 @@ import {
   allows,
   type ByteString,
   bareRateResult,
+  byteStringOf,
   encodeTransaction,
   type KvResult,
   type Operation,
@@ -24,13 +25,14 @@ import {
   type WindowRefusal,
   windowOf,
 } from "../../kv/index.ts";
-import { readShowing } from "../due/shown.ts";
+import { featuresAt } from "../../platform/features.ts";
+import { READ_OF_NO_KEYS, readShowing } from "../due/shown.ts";
 import type { Gateway } from "../gateway.ts";
 import type { guardsOf } from "./keys/conditions.ts";
 import { runRead } from "./keys/read.ts";
 import { type Completion, submit, type WriteCall } from "./keys/write.ts";
-import type { PlainResponse } from "./response/answer.ts";
-import { writeFailedResponse } from "./response/error-response.ts";
+import type { Answering, PlainResponse } from "./response/answer.ts";
+import { commandRefusedResponse, writeFailedResponse } from "./response/error-response.ts";
 
 /**
  * A worker needs the failed conditions of a job's transaction. That has no `else`, so it has
@@ -52,6 +54,27 @@ export function namingConditions(
       return answer(failed === undefined ? result : { ...result, failed });
     });
   };
+}
+
+/** Reads first whether a range to delete has collections that the caller has not mentioned. */
+export function sparingCollections(
+  { gateway }: Pick<WriteCall, "gateway">,
+  operations: readonly Operation[],
+  write: () => Answering,
+): Answering {
+  if (featuresAt(gateway.reader.featureLevel).hasDeletionChecks) return write();
+  const ranges = operations
+    .filter((one) => one.kind === "delete-range")
+    .filter(({ withCollections }) => withCollections === undefined)
+    .map(({ start, end }) => ({ start: byteStringOf(start), end: end && byteStringOf(end) }))
+    // The gateway refuses the others, and their caller must learn nothing of them.
+    .filter((range) => gateway.guard?.missing({ right: "write", ...range }) === undefined);
+  if (ranges.length === 0) return write();
+  return runRead(gateway, READ_OF_NO_KEYS, ({ withCollections, revision }) =>
+    ranges.some((range) => withCollections.countCollections({ ...range, revision, limit: 1 }) > 0)
+      ? commandRefusedResponse({ kind: "refused", reason: "meets-collection", at: 0 })
+      : write(),
+  );
 }
 
 type RateCall = RateLimitOperation<ByteString>;

@@ -101,8 +101,8 @@ export const SERVICE_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/api/http/routing/validator.ts",
-        find: "this.#body && readBody(this.#body, deps, request)",
-        replace: 'request.method !== "DELETE" && this.#body && readBody(this.#body, deps, request)',
+        find: "format && readBody(format, deps, request)",
+        replace: 'request.method !== "DELETE" && format && readBody(format, deps, request)',
       },
     ],
     finders: [testFile("server/api/http/hostile-input.test.ts")],

@@ -9,7 +9,7 @@ import { bytesText, dateText, grouped } from "../words.ts";
 import { type Change, OUTDATED, type Outcome } from "../writing.ts";
 import { describe, setExpiry } from "./elements.ts";
 import { countText, expiryText, typeText } from "./facts.ts";
-import { deleteValue, readValue, type Value, type Written, writeValue } from "./record.ts";
+import { deleteKey, readValue, type Value, type Written, writeValue } from "./record.ts";
 import { linesOf } from "./value-view.ts";
 
 interface Existing {
@@ -75,8 +75,8 @@ export function keyDeletion(key: ByteString, seen: KeyState): Change<KeyState> {
   return {
     seen,
     read: () => readKey(key),
-    write: ({ revision }, once) => deleteValue(once, key, revision),
-    force: (_, once) => deleteValue(once, key, "any"),
+    write: ({ revision, kind }, once) => deleteKey(once, key, revision, kind === "collection"),
+    force: ({ kind }, once) => deleteKey(once, key, "any", kind === "collection"),
     explain: (present) => conflictOf(seen, present, "Delete it anyway"),
   };
 }

@@ -97,7 +97,7 @@ export async function deleteAll(
   tell: (deleted: number) => void,
 ): Promise<Refused | undefined> {
   // The user may open another database meanwhile.
-  const path = inDatabase(`v1/kv?prefix=${escaped(prefix)}&collections=true`);
+  const path = inDatabase(`v1/kv?prefix=${escaped(prefix)}&collections=true&limit=2000`);
   let deleted = 0;
   for (;;) {
     const answer = await call(path, { method: "DELETE" });

@@ -56,12 +56,14 @@ export function writeValue(
   return once.write(pathOf(key) + expiry, { method: "PUT", headers, body });
 }
 
-export function deleteValue(
+export function deleteKey(
   once: Once,
   key: ByteString,
   revision: number | "any",
+  isCollection: boolean,
 ): Promise<Refused | undefined> {
-  return once.write(pathOf(key), { method: "DELETE", headers: conditionOn(revision) });
+  const path = pathOf(key) + (isCollection ? "&collections=true" : "");
+  return once.write(path, { method: "DELETE", headers: conditionOn(revision) });
 }
 
 /** `ttl` is a time with a unit, as the user typed it. */

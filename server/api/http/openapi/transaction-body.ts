@@ -96,7 +96,7 @@ const operation = z.union([
     })
     .describe("With type binary the string is base64; with type json it is JSON."),
   z.strictObject({ op: z.literal("get"), ...oneKey }),
-  z.strictObject({ op: z.literal("delete"), ...oneKey }),
+  z.strictObject({ op: z.literal("delete"), ...oneKey, collections }),
   z.strictObject({ op: z.literal("delete"), ...byPrefix, collections }),
   z.strictObject({ op: z.literal("delete"), ...bySpan, collections }),
   z.strictObject({

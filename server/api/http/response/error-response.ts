@@ -293,7 +293,10 @@ const REFUSALS: Readonly<Record<Refused["reason"], readonly [ErrorCode, string]>
     "WRITE_TOO_LARGE",
     "A value would exceed its limit, or the transaction would write too much.",
   ],
-  "too-many-keys": ["TOO_MANY_KEYS", "The ranges contain more keys than one call may read."],
+  "too-many-keys": [
+    "TOO_MANY_KEYS",
+    "The ranges contain more keys than one call may read or delete. Give a limit, and repeat the call while there are more.",
+  ],
   "over-budget": ["WRITE_TOO_LARGE", "The call exceeds the budget of one command."],
   "lock-lost": ["LOCK_LOST", "The lock in If-Lock is not held under this token."],
   "claim-lost": ["CLAIM_LOST", "The job is gone, was given back, or belongs to another claim."],
@@ -322,6 +325,10 @@ const REFUSALS: Readonly<Record<Refused["reason"], readonly [ErrorCode, string]>
   "has-collection": [
     "WRONG_TYPE",
     "The key has a queue or another collection, which a put does not replace. Delete the key first, or use another one.",
+  ],
+  "meets-collection": [
+    "WRONG_TYPE",
+    "Nothing was deleted, because the key or the range has a queue or another collection. Add collections: true (in a URL, collections=true) to delete such keys, or collections: false to keep those of a range.",
   ],
   "has-lanes": [
     "WRONG_TYPE",

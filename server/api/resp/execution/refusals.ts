@@ -84,6 +84,7 @@ const FAILURES: Readonly<Record<Refused["reason"], string>> = {
   "no-such-key": "ERR no such key",
   "wrong-type": WRONG_TYPE,
   "has-collection": WRONG_TYPE,
+  "meets-collection": WRONG_TYPE,
   "has-lanes":
     "ERR the key is a queue with job groups, limits or a pause, which this command would bypass; " +
     "claim its jobs with the client or over HTTP",

@@ -61,7 +61,12 @@ export interface DeleteOperation<Text> {
   readonly key: Text;
   readonly condition: Condition;
   readonly wantPrevious: boolean;
+  /** Also deletes a collection. Every deletion does that in a run, and below feature level 14. */
+  readonly withCollections?: true | undefined;
 }
+
+/** The limit of a range that must be read or deleted whole, or be refused. */
+export const NO_LIMIT = 0xffff_ffff;
 
 /** Keys in order, from `start` up to and excluding `end`; without an end up to the last key. */
 export interface Range<Text> {
@@ -73,7 +78,10 @@ export interface DeleteRangeOperation<Text> extends Range<Text> {
   readonly kind: "delete-range";
   /** Deletes at most this many keys, and says whether there are more. */
   readonly limit: number;
-  /** Also deletes collections, which range reads do not show. From feature level 5 on. */
+  /**
+   * Whether collections, which range reads do not show, are deleted, too (from feature level 5 on).
+   * If it is undefined, level 14 refuses a range that has any.
+   */
   readonly withCollections?: boolean | undefined;
 }
 

@@ -38,9 +38,12 @@ const EXPIRY_MASK = 0b11;
 const WANT_PREVIOUS = 0b10_0000;
 const WITH_DEADLINE = 0b100_0000;
 const WITH_MORE_FLAGS = 0b1000_0000;
-/** The only flag of a `delete-range`, and the first one in the second byte of a put. */
+/** The first flag of a `delete-range`, and in the second byte of a put. */
 const WITH_COLLECTIONS = 1;
 const KEEPS_EXPIRY = 2;
+/** These two only avert refusals of level 14, so earlier releases may ignore them, and do. */
+const KEEPS_COLLECTIONS = 2;
+const DELETES_COLLECTION = 0b1000_0000;
 /** The flags of `get`. `append` and `set-range` have the first one. */
 const ONLY_LENGTH = 1;
 const WITH_POSITIONS = 2;
@@ -75,7 +78,8 @@ export const PUT: FlaggedFormat<PutOperation<ByteRange>> = {
 };
 
 export const DELETE: FlaggedFormat<DeleteOperation<ByteRange>> = {
-  flagsOf: ({ condition, wantPrevious }) => flagsOf(condition, NO_EXPIRY, wantPrevious),
+  flagsOf: ({ condition, wantPrevious, withCollections }) =>
+    flagsOf(condition, NO_EXPIRY, wantPrevious) | (withCollections ? DELETES_COLLECTION : 0),
   write(writer, { condition, key }) {
     writeCondition(writer, condition);
     KEY.write(writer, key);
@@ -83,7 +87,8 @@ export const DELETE: FlaggedFormat<DeleteOperation<ByteRange>> = {
   read(reader, flags) {
     const condition = readCondition(reader, flags);
     const wantPrevious = (flags & WANT_PREVIOUS) !== 0;
-    return { kind: "delete", key: KEY.read(reader), condition, wantPrevious };
+    const deletion = { kind: "delete", key: KEY.read(reader), condition, wantPrevious } as const;
+    return (flags & DELETES_COLLECTION) === 0 ? deletion : { ...deletion, withCollections: true };
   },
 };
 
@@ -167,12 +172,14 @@ export const READ_RANGE: Format<RangeOperation<ByteRange>> = {
 };
 
 export const DELETE_RANGE: FlaggedFormat<DeleteRangeOperation<ByteRange>> = {
-  flagsOf: ({ withCollections }) => (withCollections === true ? WITH_COLLECTIONS : 0),
+  flagsOf: ({ withCollections }) =>
+    withCollections === undefined ? 0 : withCollections ? WITH_COLLECTIONS : KEEPS_COLLECTIONS,
   write: writeLimitedRange,
   read(reader, flags) {
     const { start, end } = RANGE.read(reader);
     const deletion = { kind: "delete-range", start, end, limit: reader.u32() } as const;
-    return (flags & WITH_COLLECTIONS) === 0 ? deletion : { ...deletion, withCollections: true };
+    if ((flags & (WITH_COLLECTIONS | KEEPS_COLLECTIONS)) === 0) return deletion;
+    return { ...deletion, withCollections: (flags & WITH_COLLECTIONS) !== 0 };
   },
 };
 

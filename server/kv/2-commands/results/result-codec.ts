@@ -124,6 +124,7 @@ const REASON = choice(
   "has-lanes",
   "other-window",
   "not-a-window",
+  "meets-collection",
 );
 const LIMIT = choice("elements", "bytes", "examined", "reply", "memory");
 

@@ -199,6 +199,7 @@ export interface Refused {
     | "no-such-group"
     | "out-of-range"
     | "has-collection"
+    | "meets-collection"
     | "has-lanes"
     | "not-comparable"
     | "range-cut"

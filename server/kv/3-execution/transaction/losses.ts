@@ -1,36 +1,74 @@
 /**
  * From feature level 13 on, refuses the commands that would lose data without saying so: a put that
  * replaces a collection, and a transaction that writes although one of its ranges is cut. The runs
- * of Redis clients are not checked, since `SET` replaces every type.
+ * of Redis clients are not checked, since `SET` replaces every type. From level 14 on, a deletion
+ * must also say whether it means collections.
  */
+import type { Features } from "../../../platform/features.ts";
 import { TextMap } from "../../../platform/text-map.ts";
 import { type ByteRange, lengthOf, rangeOf, textOf } from "../../1-store/bytes/byte-range.ts";
 import { surplusBytesOf, weightOfKey } from "../../1-store/records/key-length.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import type { RecordStore } from "../../1-store/records/record-store.ts";
-import type { Operation, OperationOf } from "../../2-commands/command/operation.ts";
+import { NO_LIMIT, type Operation, type OperationOf } from "../../2-commands/command/operation.ts";
 import type { Refused } from "../../2-commands/results/result.ts";
 import type { KeyStores } from "../collections/collections.ts";
+import type { Leases } from "../limits/coordination-limits.ts";
 import type { CommandLimits } from "../limits/limits.ts";
-import type { Left } from "../limits/transaction-allowance.ts";
+import { allLeft, type Left } from "../limits/transaction-allowance.ts";
 import { isMet } from "../values/compare.ts";
 import { lengthAfter, lengthOfRecord, sumOf } from "../values/value-sizes.ts";
+import { refusalOf } from "./feasible.ts";
 
-export function replacesCollection({ collections }: KeyStores, operation: Operation): boolean {
-  if (operation.kind !== "put" || collections.size === 0) return false;
+type Checked = KeyStores & { readonly features: Features };
+
+/** Checks an operation that is a command of its own. */
+export function lossOf(
+  keys: Checked,
+  leases: Leases,
+  operation: Operation,
+  limits: CommandLimits,
+): Refused | undefined {
+  const isWhole = operation.kind === "delete-range" && operation.limit === NO_LIMIT;
+  if (isWhole && keys.features.hasDeletionChecks) {
+    const left = allLeft(limits);
+    return refusalOf(keys, leases, [operation], left) ?? lossIn(keys, [operation], left);
+  }
+  const reason = lossOfCollection(keys, operation);
+  return reason === undefined ? undefined : { kind: "refused", reason, at: 0 };
+}
+
+function lossOfCollection(
+  { collections, features }: Checked,
+  operation: Operation,
+): Refused["reason"] | undefined {
+  if (collections.size === 0) return undefined;
+  const { kind } = operation;
+  if (kind !== "put" && kind !== "delete" && kind !== "delete-range") return undefined;
+  if (kind !== "put" && !features.hasDeletionChecks) return undefined;
+  if (kind === "delete-range") {
+    if (operation.withCollections !== undefined) return undefined;
+    let hasAny = false;
+    collections.heads.scan(operation, () => {
+      hasAny = true;
+      return false;
+    });
+    return hasAny ? "meets-collection" : undefined;
+  }
   const head = operation.withCollections === true ? undefined : collections.find(operation.key);
-  return head !== undefined && isMet(operation.condition, undefined, head);
+  if (head === undefined || !isMet(operation.condition, undefined, head)) return undefined;
+  return kind === "put" ? "has-collection" : "meets-collection";
 }
 
 /** Called for operations that are feasible, with what that check has left. */
 export function lossIn(
-  keys: KeyStores,
+  keys: Checked,
   operations: readonly Operation[],
   left: Left,
 ): Refused | undefined {
   for (const [at, operation] of operations.entries()) {
-    if (replacesCollection(keys, operation))
-      return { kind: "refused", reason: "has-collection", at };
+    const reason = lossOfCollection(keys, operation);
+    if (reason !== undefined) return { kind: "refused", reason, at };
     if (operation.kind !== "delete-range" || operation.withCollections !== true) continue;
     keys.collections.heads.scan(operation, ({ key }) => {
       left.keys -= weightOfKey(key);

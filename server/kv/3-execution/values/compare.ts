@@ -11,6 +11,7 @@ import type {
 import type { FailedCompare, Refused } from "../../2-commands/results/result.ts";
 import type { KeyStores } from "../collections/collections.ts";
 import { compareDecimals, DECIMAL_LENGTH_MAX } from "../numbers/decimal.ts";
+import { contentOf } from "./json-string.ts";
 
 /** Checks the condition of a single write. `head` is given if the key holds a collection. */
 export function isMet(
@@ -43,6 +44,7 @@ export function holds(
   keys: KeyStores,
   compare: Compare,
   left: KeysLeft,
+  hasJsonStrings = false,
 ): boolean | Refused["reason"] {
   const { records, collections } = keys;
   const numbersOf = (key: ByteRange): StoredRecord | undefined =>
@@ -57,7 +59,8 @@ export function holds(
     case "value": {
       const current = records.find(compare.key);
       if (current === undefined) return compare.operator === "!=";
-      return isOrdered(compareRanges(current.valueBytes, compare.operand), compare);
+      const content = hasJsonStrings ? contentOf(current, compare.operand) : undefined;
+      return isOrdered(compareRanges(content ?? current.valueBytes, compare.operand), compare);
     }
     case "number": {
       const current = records.find(compare.key);

@@ -32,6 +32,21 @@ export const ANNOUNCED: readonly Announced[] = [
     leavesOut: ({ method, path, body }) =>
       !["", "{}"].includes(body) && (method === "DELETE" || WITHOUT_BODY.test(path)),
   },
+  {
+    reason: "The deletion of a key refuses a collection, which only the key `a` can be.",
+    leavesOut: ({ method, path, param, query }) =>
+      method === "DELETE" &&
+      path.startsWith("/v1/kv") &&
+      (param === "a" || query.includes("key=a")),
+  },
+  {
+    reason: "The deletion of a range must say what becomes of collections.",
+    sendsInstead: (sent) => {
+      const isOfRange = sent.method === "DELETE" && sent.path === "/v1/kv";
+      const isSaid = sent.query.some((part) => /^(?:collections|key)=/u.test(part));
+      return isOfRange && !isSaid ? { ...sent, query: [...sent.query, "collections=false"] } : sent;
+    },
+  },
 ];
 
 /** Resolves with the request that both builds should treat alike, or undefined if there is none. */

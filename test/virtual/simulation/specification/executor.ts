@@ -110,8 +110,12 @@ export class PlainExecutor {
     const operations = succeeded ? whenMet : otherwise;
     const refusal = this.#refusalOf(operations);
     if (refusal !== undefined) return refusal;
-    const spared = operations.findIndex((operation) => this.#isSpared(operation, stamp));
-    if (spared !== -1) return { kind: "refused", reason: "has-collection", at: spared };
+    for (const [at, operation] of operations.entries()) {
+      if (this.#isSpared(operation, stamp))
+        return { kind: "refused", reason: "has-collection", at };
+      if (this.#meetsCollection(operation, stamp))
+        return { kind: "refused", reason: "meets-collection", at };
+    }
     const results = operations.map((operation) => this.#do(operation, revision, stamp));
     // Clients use one operation on a stream at a time, so nothing was done before it.
     const [first] = results;
@@ -219,6 +223,12 @@ export class PlainExecutor {
     return level >= LEVEL_13 && !this.#isInRun && this.#collections.has(operation.key);
   }
 
+  /** No workload has a collection within a range that it deletes. */
+  #meetsCollection(operation: Operation<string>, { level }: Stamp): boolean {
+    if (operation.kind !== "delete" || operation.withCollections === true) return false;
+    return level >= LEVEL_14 && !this.#isInRun && this.#collections.has(operation.key);
+  }
+
   #expiryOf({ key, expiry, keepsExpiry }: Extract<Operation<string>, { kind: "put" }>): Expiry {
     return keepsExpiry === true && this.#exists(key) ? { kind: "keep" } : expiry;
   }
@@ -240,6 +250,8 @@ export class PlainExecutor {
       case "put":
         return this.#put(operation, revision, stamp);
       case "delete":
+        if (this.#meetsCollection(operation, stamp))
+          return { kind: "refused", reason: "meets-collection", at: 0 };
         return this.#delete(operation, revision);
       case "delete-range": {
         const { keys, isMore } = this.#first(operation, operation.limit);

@@ -123,7 +123,13 @@ export class CollectionWishes {
     const kind = pick<CollectionKind>(random, ["hash", "set", "sorted-set", "list", "list"]);
     const key = this.#keyOf(`some ${kind} `, random.below(KEYS));
     if (chance(random, 0.05)) {
-      return { kind: "delete", key, condition: { kind: "none" }, wantPrevious: false };
+      return {
+        kind: "delete",
+        key,
+        condition: { kind: "none" },
+        wantPrevious: false,
+        withCollections: true,
+      };
     }
     if (chance(random, 0.1)) {
       const expiry = { kind: "ttl", ttlMs: 1 + random.below(TTL_MS_MAX) } as const;

@@ -49,7 +49,7 @@ export class FieldWishes {
       { kind: "copy", key, to, isReplacing: true },
       { kind: "copy", key, to, isReplacing: true },
       { kind: "set-expiry", key, expiry, when: "always" },
-      { kind: "delete", key, condition: NO_CONDITION, wantPrevious: false },
+      { kind: "delete", key, condition: NO_CONDITION, wantPrevious: false, withCollections: true },
     ]);
   }
 

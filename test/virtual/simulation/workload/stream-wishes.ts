@@ -191,7 +191,13 @@ export class StreamWishes {
   #anything(key: string): Operation<string> {
     const random = this.#random;
     if (chance(random, 0.03)) {
-      return { kind: "delete", key, condition: { kind: "none" }, wantPrevious: false };
+      return {
+        kind: "delete",
+        key,
+        condition: { kind: "none" },
+        wantPrevious: false,
+        withCollections: true,
+      };
     }
     if (chance(random, 0.03)) {
       const expiry = { kind: "ttl", ttlMs: 1 + random.below(TTL_MS_MAX) } as const;

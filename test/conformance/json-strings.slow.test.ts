@@ -1,0 +1,43 @@
+/** A condition on a text sees a stored JSON string as `get` shows it. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { LEVEL_13, LEVEL_14 } from "../../server/kv/testing/levels.ts";
+import { storeAt } from "./served-level.ts";
+
+const TEXTS = ["", "a", "ab", "cancelled", 'a"b', "a\n", "é", "😀", `${"é\n".repeat(200)}z`];
+
+/** As Python writes it. */
+function inAscii(text: string): string {
+  const escaped = (unit: string) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  return ` "${text.split("").map(escaped).join("")}"\n`;
+}
+
+test("Each operator compares a text with the content of a JSON string", async (context) => {
+  const { kv } = await storeAt(context, LEVEL_14);
+  for (const stored of TEXTS) {
+    await kv.put("text", stored);
+    await kv.putJson("json", stored);
+    await kv.put("ascii", inAscii(stored), { type: "json" });
+    for (const operand of TEXTS) {
+      for (const operator of ["=", "!=", "<", ">="] as const) {
+        const answers = [];
+        for (const key of ["text", "json", "ascii"]) {
+          const guarded = () => kv.txn().if(key, "value", operator, operand);
+          answers.push((await guarded().get("out").commit()).succeeded);
+          answers.push((await guarded().put("out", "1").commit()).succeeded);
+        }
+        assert.equal(new Set(answers).size, 1, `${stored} ${operator} ${operand}: ${answers}`);
+      }
+    }
+  }
+});
+
+test("An operand with quotes, and an entry of level 13, compare the stored bytes", async (t) => {
+  for (const level of [LEVEL_13, LEVEL_14]) {
+    const { kv } = await storeAt(t, level);
+    await kv.putJson("k", "a");
+    const equals = async (operand: string): Promise<boolean> =>
+      (await kv.txn().if("k", "value", "=", operand).put("out", "1").commit()).succeeded;
+    assert.deepEqual([await equals('"a"'), await equals("a")], [true, level === LEVEL_14]);
+  }
+});
