@@ -136,7 +136,7 @@ test("a watch goes on behind what it told, on another node", async () => {
     ],
   );
   assert.deepEqual(client.asked, [
-    "n1/v1/watch?prefix=k",
+    "n1/v1/watch?prefix=k&from=0",
     "n2/v1/watch?prefix=k&from=5",
     "n1/v1/watch?prefix=k&from=7",
   ]);
@@ -227,8 +227,8 @@ test("a watch leaves a node that hangs after two seconds", async () => {
     { events: [change(2)] },
   );
   client.cluster.fault = ({ endpoint }) => (endpoint.includes("n1") ? "hang" : undefined);
-  await take(client, {}, 2);
-  assert.deepEqual(client.asked, ["n1/v1/watch", "n2/v1/watch?from=1"]);
+  await take(client, { from: 0 }, 2);
+  assert.deepEqual(client.asked, ["n1/v1/watch?from=0", "n2/v1/watch?from=1"]);
   assert.equal(Math.round(client.clock.now()), 2_000);
 });
 

@@ -446,19 +446,21 @@ test("watch prints changes as they happen, JSON values as they were stored", asy
   const expired = '{"type":"delete","cause":"expired","key":"gone"}';
   const changes = [put("a", "1e400", "json"), put("b", '"two"', "text"), expired].join();
   const data = `{"revision":7,"time":0,"changes":[${changes}]}`;
-  cluster.fault = () => ({ status: 200, body: `:\n\nid: 7\nevent: change\ndata: ${data}\n\n` });
+  const body = `:\n\nid: 7\nevent: change\ndata: ${data}\n\n`;
+  cluster.fault = ({ method }) => (method === "GET" ? { status: 200, body } : undefined);
   const lines = "7\ta\t1e400\n7\tb\ttwo\n7\tgone\t(expired)\n";
   assert.deepEqual(await run("watch --limit 3"), [EXIT.ok, lines, ""]);
   const [, json] = await run("watch a --key --limit 1 -o json");
   assert.match(json, /^\{"revision":7,"changes":\[\{"key":"a","value":1e400,/u);
-  assert.equal(cluster.seen.at(-1)?.path, "/v1/watch?key=a");
+  assert.equal(cluster.seen.at(-1)?.path, "/v1/watch?key=a&from=0");
 });
 
 test("a watch continues after --timeout, which limits each request", async () => {
   const clock = new FakeClock();
   const { run, cluster } = commandLine({}, { clock });
   let revision = 0;
-  cluster.fault = () => {
+  cluster.fault = ({ method }) => {
+    if (method !== "GET") return undefined;
     revision += 1;
     const change = { type: "put", cause: "write", key: "a", value: "1", valueType: "text" };
     const changes = [{ ...change, createRevision: 1, version: revision }];

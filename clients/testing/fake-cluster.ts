@@ -159,6 +159,8 @@ export class FakeCluster {
     }
     if (url.searchParams.has("count") && this.records.size === 0)
       return { status: 200, body: { count: 0, revision: this.#revision } };
+    if (request.body === '{"then":[]}')
+      return { status: 200, body: { succeeded: true, revision: this.#revision, results: [] } };
     if (request.method === "GET") return this.#read(keyOf(url));
     return this.#inSession(request, () => this.#write(request, keyOf(url)));
   }

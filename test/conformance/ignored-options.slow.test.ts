@@ -94,6 +94,8 @@ async function observedClient(): Promise<{ kv: KvClient; requests: unknown[] }> 
     random: () => 0,
     fetch: async (url, { method, headers, body }) => {
       requests.push([method, url, headers, body]);
+      // A watch first reads its revision.
+      if (body === '{"then":[]}') return store.fetch(url, { method, headers, body });
       const isServed = method === "GET" && /\/v1\/(kv|status)|healthz|readyz/u.test(url);
       return store.fetch(isServed ? url : new URL("/v1/nowhere", url));
     },
