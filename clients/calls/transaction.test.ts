@@ -171,7 +171,7 @@ test("a range is deleted until nothing is left of it", async () => {
   };
   const wanted = { deleted: 4_005, revision: 3, revisions: [1, 2, 3] };
   assert.deepEqual(await client.deleteRange("a/"), wanted);
-  assert.deepEqual(new Set(paths), new Set(["/v1/kv?prefix=a%2F&forward=false"]));
+  assert.deepEqual(new Set(paths), new Set(["/v1/kv?prefix=a%2F&limit=2000&forward=false"]));
   await client.deleteRange({ all: true });
   assert.equal(paths.at(-1), "/v1/kv?all=true&forward=false");
 });

@@ -137,8 +137,6 @@ function doorsBesides(path: string): readonly string[] {
     return ["clients/encoding/bytes.ts", "clients/encoding/escapes.ts"];
   }
   if (path === "ui/dashboard/watch.ts") return ["clients/encoding/server-events.ts"];
-  // A node suggests commands for a shell, as the command line does.
-  if (path === "server/node/backup/later-writes.ts") return ["clients/encoding/shell-word.ts"];
   // RESTORE reads the same format as an import.
   if (path.startsWith("server/api/resp/dump/")) return ["clients/rdb/index.ts"];
   // Programs use an embedded store through the client, and get its checks of options and of JSON.
