@@ -173,7 +173,7 @@ test("a range is deleted until nothing is left of it", async () => {
   assert.deepEqual(await client.deleteRange("a/"), wanted);
   assert.deepEqual(new Set(paths), new Set(["/v1/kv?prefix=a%2F&limit=2000&forward=false"]));
   await client.deleteRange({ all: true });
-  assert.equal(paths.at(-1), "/v1/kv?all=true&forward=false");
+  assert.equal(paths.at(-1), "/v1/kv?all=true&limit=2000&forward=false");
 });
 
 function rival(value: number): SeenRequest {

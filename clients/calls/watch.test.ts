@@ -259,6 +259,8 @@ for (const json of ["value", "text"] as const) {
       cancel: () => connection.cancel(),
     };
     const fetch: Fetch = async () => streamOf(slow);
+    // The client loads this module, for which the fake clock would not wait.
+    await import("../encoding/json-text.ts");
     const kv = new KvClient({ endpoints: "n1:8001", fetch, clock, json });
     const [told] = await take({ kv, clock }, { from: 4, signal: signalAt(clock, 120_000) }, 1);
     assert.equal(told?.kind, "change");

@@ -49,6 +49,8 @@ export function commandLine(
   const type: CommandLine["type"] = async (words, stdin = "") => {
     const output = new Collected();
     const complaints = new Collected();
+    // The client loads this module, for which the fake clock would not wait.
+    await import("../encoding/json-text.ts");
     const code = await clock.settle(
       runClientCommand(words, {
         env: {},

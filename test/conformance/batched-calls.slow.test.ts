@@ -64,6 +64,10 @@ async function run(name: string, row: Row, rights: Rights, batch: boolean): Prom
   return result;
 }
 
+function hasGroup({ args }: Row): boolean {
+  return args.some((argument) => "group" in Object(argument));
+}
+
 function textOf(settled: PromiseSettledResult<unknown>): string {
   if (settled.status === "fulfilled")
     return `${JSON.stringify(settled.value)}`.replace(RANDOM, "…");
@@ -83,7 +87,9 @@ for (const rights of ["no token", "a reader's token", "an idler's token"] as con
         const together = await run(name, row, rights, true);
         assert.deepEqual(together.outcomes, alone.outcomes, name);
         assert.ok(!alone.hasBatch, name);
-        if (rights === "no token" && SHORT.test(name)) assert.ok(together.hasBatch, name);
+        // The second add to a group waits for the first.
+        const isShort = SHORT.test(name) && !(name === "queue.addMany" && hasGroup(row));
+        if (rights === "no token" && isShort) assert.ok(together.hasBatch, name);
         if (together.hasBatch && together.outcomes.join().includes("FORBIDDEN")) refusals += 1;
       }
     }

@@ -193,7 +193,10 @@ export const ROWS: Readonly<Record<string, Row | readonly Row[]>> = {
   "lease.revoke": row(),
 
   "queue.add": [row(VALUE, { ...GUARDED, ...DUE }), row(JSON_VALUE, { group: "a" })],
-  "queue.addMany": row([JSON_VALUE, VALUE], { ...GUARDED, ...DUE }),
+  "queue.addMany": [
+    row([JSON_VALUE, VALUE], { ...GUARDED, ...DUE }),
+    row([JSON_VALUE, VALUE], GUARDED),
+  ],
   "queue.addOnce": row("once", JSON_VALUE, { ...GUARDED, ...DUE, ttl: "1h" }),
   "queue.schedule": [JSON_VALUE, VALUE].map((job) => ({
     args: ["often", job, { every: "1s", group: "b" }],

@@ -35,8 +35,8 @@ function drawOnWindows(s: Samples): Operation<string> {
   const any = s.of(key, key, labelKey);
   const value = s.of("2", "-3", "x", "50 weighted", `${2 ** 53}`);
   return s.of<Operation<string>[]>(
-    { ...DELETE, key: any },
-    { ...DELETE, key: any },
+    { ...DELETE, key: any, withCollections: true },
+    { ...DELETE, key: any, withCollections: true },
     { ...PUT, key: any, value },
     { ...PUT, key: any, value, expiry: { kind: "ttl", ttlMs: 30 } },
     { kind: "push", key: any, end: "last", onlyExisting: false, values: ["v"] },

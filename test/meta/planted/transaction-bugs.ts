@@ -74,8 +74,8 @@ export const TRANSACTION_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/kv/3-execution/transaction/losses.ts",
-        find: "return head !== undefined && isMet(",
-        replace: "return head === null && isMet(",
+        find: "if (head === undefined || !isMet(",
+        replace: "if (head !== null || !isMet(",
       },
     ],
     finders: [testFile("test/conformance/spared-collections.slow.test.ts")],

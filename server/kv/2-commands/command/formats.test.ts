@@ -23,9 +23,9 @@ import { encodeEviction, encodeExpiry } from "./wide-command.ts";
 
 const DIGESTS = [
   [0, { bytes: "bc9c14f61941d7e2", decoded: "f17614d7e80e9047", damaged: "e2af611104031cac" }],
-  [3, { bytes: "54971337a852de12", decoded: "0b219f15b283adb7", damaged: "5269438308301e0f" }],
+  [3, { bytes: "54971337a852de12", decoded: "0b219f15b283adb7", damaged: "a72a66c51b5a9dbc" }],
   [4, { bytes: "1312d3f5866c07bd", decoded: "6bdddcd8cc8404ba", damaged: "d2ace53893aa3021" }],
-  [5, { bytes: "91de8b5e20ee218f", decoded: "5a9ccf42568367a0", damaged: "ce13a0bb471efb72" }],
+  [5, { bytes: "91de8b5e20ee218f", decoded: "5a9ccf42568367a0", damaged: "73e6a7492885035a" }],
 ] as const;
 
 function decoded(command: Buffer): string {

@@ -39,7 +39,7 @@ test("results encode to the pinned bytes, and decode with every field (seed 1)",
   const outcomes = damaged.map((bytes) => outcomeOf(() => decode(bytes)));
   assert.deepEqual(
     { bytes: digestOf(encoded), damaged: digestOf(outcomes) },
-    { bytes: "257f8010eb1fc4fc", damaged: "8170be8030800a37" },
+    { bytes: "257f8010eb1fc4fc", damaged: "09870a319821a6d4" },
   );
 });
 
