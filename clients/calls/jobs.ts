@@ -1,5 +1,5 @@
 /** The types of jobs and queues. */
-import type { JobFailure } from "../contract.ts";
+import type { JobFailure, JobState } from "../contract.ts";
 import type { GuardedOptions, QueueOptions, ReleaseOptions, RenewOptions } from "../options.ts";
 import type { ClusterCaller } from "../transport/caller.ts";
 
@@ -27,6 +27,13 @@ export interface ListedJob<Value> extends Job<Value | string | Uint8Array> {
   readonly dueInMs?: number | undefined;
   /** The time until the claim of a claimed job ends. A Redis client's claim has no deadline. */
   readonly expiresInMs?: number | undefined;
+}
+
+/** `id` is the present one, which a move changes. `failure.firstId` is the one from `add`. */
+export interface FoundJob<Value>
+  extends Job<Value>,
+    Pick<ListedJob<Value>, "type" | "dueInMs" | "expiresInMs"> {
+  readonly state: JobState;
 }
 
 /** The methods reject with CLAIM_LOST once the job is gone or another worker has it. */

@@ -61,6 +61,7 @@ export const OPTIONS = {
   "max-requests": { type: "string", value: "N" },
   "max-watches": { type: "string", value: "N" },
   off: { type: "boolean" },
+  get: { type: "boolean" },
   redrive: { type: "boolean" },
   promote: { type: "boolean" },
   empty: { type: "boolean" },

@@ -1,5 +1,5 @@
 /** The command that shows and changes queues, with their jobs, groups, limits and schedules. */
-import type { ListedJob } from "../calls/jobs.ts";
+import type { FoundJob, ListedJob } from "../calls/jobs.ts";
 import type { Queue } from "../calls/queue.ts";
 import type { ListedSchedule } from "../calls/schedules/schedule-types.ts";
 import { JOB_STATES, type JobState, type ListedGroup } from "../contract/queue-contract.ts";
@@ -16,6 +16,7 @@ import { write } from "./output.ts";
 const OF_GROUPS = ["limits", "pause", "resume", "cancel"] as const;
 const ACTIONS = [
   "jobs",
+  "get",
   "redrive",
   "promote",
   "empty",
@@ -26,7 +27,7 @@ const ACTIONS = [
 ] as const;
 /** The actions that take each option. */
 const TAKERS = [
-  ["id", ["redrive", "promote", "cancel"]],
+  ["id", ["get", "redrive", "promote", "cancel"]],
   ["limit", ["jobs", "groups"]],
   ["group", OF_GROUPS],
 ] as const;
@@ -53,11 +54,34 @@ export async function queue(
     await complain(context, { code: "NOT_FOUND", message, outcome: "not_applied" });
     return EXIT.absent;
   }
+  if (name !== undefined && values.get) return showJob(context, name, values);
   const text = await (name === undefined
     ? allQueues(context)
     : oneQueue(context, name, argument, values));
   await write(context.io.stdout, text);
   return EXIT.ok;
+}
+
+async function showJob(context: Context, name: string, values: Values): Promise<number> {
+  const { client, isJson, signal, io } = context;
+  const [id, other] = values.id ?? [];
+  if (id === undefined || other !== undefined) throw new UsageError("--get needs one --id");
+  const job = await client.queue(name, { deadLetter: values["dead-letter"] }).get(id, { signal });
+  if (job === undefined) {
+    const message = `the queue ${shown(name)} has no job ${shown(id)}`;
+    await complain(context, { code: "NOT_FOUND", message, outcome: "not_applied" });
+    return EXIT.absent;
+  }
+  await write(io.stdout, linesOf(isJson ? [jsonJob(job)] : jobLines(job)));
+  return EXIT.ok;
+}
+
+/** A table would cut the value. */
+function jobLines({ type: _, value, failure, ...job }: FoundJob<unknown>): readonly string[] {
+  const ofFailure = Object.entries(failure ?? {}).map(([name, part]) => [`failure.${name}`, part]);
+  return [...Object.entries(job), ...ofFailure, ["value", valueText(value)]].map(
+    ([name, part]) => `${name}\t${shown(String(part))}`,
+  );
 }
 
 /** A pause would create a misspelled queue, and leave the right one running. */

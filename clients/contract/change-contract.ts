@@ -39,6 +39,7 @@ const queueSettingSchema: Schema<QueueSetting> = object(queueSettingFields);
 
 /** Only exports and changes have these parts of a queue. */
 const queueFields = {
+  origins: optional(listOf(object({ id: text, firstId: text, queue: optional(bytesSchema) }))),
   limits: optional(listOf(queueSettingSchema)),
   grouped: optional(yes),
 } as const;

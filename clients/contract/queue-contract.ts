@@ -42,6 +42,8 @@ export const jobsSchema = object({
       deliveries: whole,
       group: optional(text),
       receipt: optional(text),
+      /** A further run under this receipt needs `POST /v1/jobs/{name}/rerun`. */
+      hasRate: optional(yes),
       /** Only if the claim names several queues. */
       queue: optional(text),
       failure: optional(jobFailureSchema),
@@ -51,6 +53,12 @@ export const jobsSchema = object({
 
 /** `lost` has the receipts that are no longer valid, and is absent for a call with ids. */
 export const receiptsUsedSchema = object({ count: whole, lost: optional(listOf(text)) });
+
+/** With a `waitMs` of 0, the run has been counted. */
+export const rerunSchema = object({ waitMs: whole });
+
+/** A repeat leaves out `firstIds`, which would find their jobs again after another death. */
+export const jobsRedrivenSchema = object({ count: whole, firstIds: optional(listOf(text)) });
 
 export const jobReadySchema = object({ ready: flag });
 
@@ -139,7 +147,7 @@ export const JOB_ERROR_BYTES_MAX = 1_024;
 
 /** The calls at `/v1/jobs/{name}/…`. */
 export const JOB_ACTIONS: readonly string[] =
-  "cancel groups held limits list pause promote ready redrive release resume".split(" ");
+  "cancel get groups held limits list pause promote ready redrive release rerun resume".split(" ");
 
 export const JOB_STATES = ["waiting", "delayed", "claimed", "dead"] as const;
 export type JobState = (typeof JOB_STATES)[number];
@@ -150,6 +158,23 @@ const queueListFields = {
 } as const;
 export interface QueueListPage extends Infer<typeof queueListFields> {}
 export const queueListSchema = object(queueListFields);
+
+/** `GET /v1/jobs/{name}/get` returns one job, or none. */
+export const foundJobsSchema = object({
+  jobs: listOf(
+    object({
+      id: text,
+      state: oneOf(...JOB_STATES),
+      value: anything,
+      type: valueTypeSchema,
+      deliveries: whole,
+      group: optional(text),
+      dueInMs: optional(whole),
+      expiresInMs: optional(whole),
+      failure: optional(jobFailureSchema),
+    }),
+  ),
+});
 
 const jobListFields = {
   jobs: listOf(

@@ -188,6 +188,7 @@ function changesOf({
   groups = [],
   consumers = [],
   pending = [],
+  origins = [],
   limits = [],
   grouped,
 }: CollectionPiece): readonly ElementChange[] {
@@ -201,6 +202,7 @@ function changesOf({
       divided(consumers).map((some) => ({ type, consumers: some })),
       divided(pending).map((some) => ({ type, pending: some })),
     ),
+    ...divided(origins).map((some) => ({ type, origins: some })),
     ...divided(limits).map((some) => ({ type, limits: some })),
     ...(grouped ? [{ type, grouped }] : []),
   ];

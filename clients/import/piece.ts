@@ -53,6 +53,7 @@ export function contentsIn(line: unknown): Contents & Pick<CollectionPiece, "mor
     groups,
     consumers,
     pending,
+    origins: piece.origins,
     limits,
     grouped,
     more,

@@ -225,6 +225,7 @@ export const ROWS: Readonly<Record<string, Row | readonly Row[]>> = {
   "queue.counts": row(CALL),
   "queue.list": row("waiting", CALL),
   "queue.redrive": [row(CALL), row({ ...CALL, ids: IDS })],
+  "queue.get": row("1-1", CALL),
   "queue.promote": row("1-1", CALL),
   "queue.empty": row(GUARDED),
   "queue.cancel": [row({ ...GUARDED, group: "a" }), row({ ...GUARDED, ids: IDS })],

@@ -30,7 +30,7 @@ async function ask(method: string, path: string, body?: string) {
   return { status: answer.status, ...Object(await answer.json()) };
 }
 
-async function names(prefix?: string): Promise<readonly unknown[]> {
+async function names(prefix = ""): Promise<readonly unknown[]> {
   return (await kv.queues(prefix)).map(({ key }) => key);
 }
 
@@ -274,8 +274,8 @@ describe("the list of queues", () => {
     await ask("POST", "queues/%FF", "job");
     const stream = { type: "stream", groups: [{ name: "readers", lastId: "0-0" }] };
     assert.equal((await ask("POST", "collections/events", JSON.stringify(stream))).status, 200);
-    await kv.delete("gone");
-    await kv.delete("replaced");
+    await kv.delete("gone", { collections: true });
+    await kv.delete("replaced", { collections: true });
     await kv.put("replaced", "value");
     assert.deepEqual(await names(), ["a", "a:dead:dead", "b", "c:dead", new Uint8Array([255])]);
     assert.deepEqual(await names("a:"), ["a:dead"]);
@@ -301,6 +301,8 @@ describe("the list of queues", () => {
     await assert.rejects(kv.queue("zoo/a").list("waiting"), { code: "FORBIDDEN" });
     const borrowed = kv.queue("shop/a", { deadLetter: "bank/a" });
     await assert.rejects(borrowed.list("dead"), { code: "FORBIDDEN" });
+    await assert.rejects(borrowed.get("1-0"), { code: "FORBIDDEN" });
+    assert.equal(await kv.queue("shop/a").get("1-0"), undefined);
   });
 });
 
@@ -314,9 +316,12 @@ test("the command line lists queues and dead letters as text, and moves one back
     "0 QUEUE WAITING DELAYED CLAIMED DEAD LONGEST WAIT\nq 0 0 0 1 -\n",
   );
   const table = await type("queue q --jobs dead");
-  assert.match(table, /^0 ID DELIVERIES ERROR VALUE\n\d+-0 1 red\\x1b\[31m \{"to":"ann"\}\n$/iu);
+  assert.match(
+    table,
+    /^0 ID DELIVERIES ERROR VALUE\n\d+-1000000 1 red\\x1b\[31m \{"to":"ann"\}\n$/iu,
+  );
   assert.deepEqual(JSON.parse((await type("queue q --jobs dead -o json")).slice(2)), dead);
-  assert.match(await type(`queue q --id ${dead.id}`), /^2 .*--id needs --redrive/u);
+  assert.match(await type(`queue q --id ${dead.id}`), /^2 .*--id needs --get or --redrive/u);
   assert.equal(await type(`queue q --redrive --id ${dead.id}`), "0 moved\t1\n");
 });
 

@@ -199,7 +199,7 @@ test("A schedule ends with its last date, also across a restart", async () => {
 
 test("A refused job is reported, and its date is tried again", async () => {
   await start({ every: "10s" });
-  await kv.delete("q");
+  await kv.delete("q", { collections: true });
   await kv.put("q", "no queue");
   await kv.advance(10_000);
   assert.equal(Object(errors.pop()).code, "WRONG_TYPE");
@@ -248,7 +248,7 @@ test("An onError that rejects causes a warning, and the schedule continues", asy
   forgetWarnings();
   const warn = t.mock.method(console, "warn", () => {});
   await start({ every: "10s", onError: () => Promise.reject(new Error("no logger")) });
-  await kv.delete("q");
+  await kv.delete("q", { collections: true });
   await kv.put("q", "no queue");
   await kv.advance(10_000);
   await kv.delete("q");
@@ -261,7 +261,7 @@ test("Without onError, an earlier error does not hide one with another code", as
   const warn = t.mock.method(console, "warn", () => {});
   await start({ every: "1s", onError: undefined });
   for (const key of ["q", KEY]) {
-    await kv.delete(key);
+    await kv.delete(key, { collections: true });
     await kv.put(key, "something else");
     await kv.advance(3_000);
   }

@@ -34,7 +34,7 @@ describe("a queue", () => {
     });
     await kv.queue("q").add("a");
     const [job = assert.fail()] = await kv.queue("q").receive();
-    await kv.delete("q");
+    await kv.delete("q", { collections: true });
     await assert.rejects(job.acknowledge(), { code: "CLAIM_LOST" });
     await kv.close();
   });
@@ -135,7 +135,7 @@ describe("a queue", () => {
     const queue = store.kv.queue("q");
     const id = (await queue.add(1)) ?? assert.fail();
     assert.equal(await queue.renew(id), false);
-    await store.kv.delete("q");
+    await store.kv.delete("q", { collections: true });
     assert.equal(await queue.renew(id), false);
   });
 

@@ -51,7 +51,7 @@ describe("a receipt", () => {
     const queue = kv.queue("q");
     await queue.add("old");
     const old = await next(queue);
-    await kv.delete("q");
+    await kv.delete("q", { collections: true });
     await assert.rejects(old.acknowledge(), LOST);
     await queue.add("new");
     assert.equal((await next(queue)).id, old.id);
@@ -92,7 +92,7 @@ describe("a queue with receipts", () => {
   });
 
   test("adds a delayed job once for an Idempotency-Key, and not under a lost lock", async () => {
-    const add = (headers: object) => post("queues/q/release?delay=1m", headers, "job");
+    const add = (headers: object) => post("queues/q%2Frelease?delay=1m", headers, "job");
     assert.deepEqual(await add({ "Idempotency-Key": "k" }), await add({ "Idempotency-Key": "k" }));
     assert.equal((await add({ "If-Lock": "l;1" })).status, 412);
     assert.deepEqual(await countsOf(kv.queue("q/release")), { delayed: 1 });
@@ -283,7 +283,7 @@ describe("a worker", () => {
     await kv.put("q", "value");
     await assert.rejects(start(), { code: "WRONG_TYPE" });
     await kv.advance(500);
-    await kv.delete("q");
+    await kv.delete("q", { collections: true });
     await kv.queue("q").add("a");
     await kv.advance(1_000);
     await own.close();

@@ -21,7 +21,12 @@ export class StreamCheck {
 
   /** Returns why the piece cannot follow the earlier ones, if it cannot. */
   faultOf(piece: StreamPiece): string | undefined {
-    return this.#faultOfEntries(piece) ?? this.#faultOfState(piece) ?? this.#faultOfGroups(piece);
+    return (
+      this.#faultOfEntries(piece) ??
+      this.#faultOfState(piece) ??
+      this.#faultOfGroups(piece) ??
+      faultOfOrigins(piece)
+    );
   }
 
   #faultOfEntries({ elements }: StreamPiece): string | undefined {
@@ -61,6 +66,12 @@ export class StreamCheck {
     }
     return undefined;
   }
+}
+
+function faultOfOrigins({ origins = [] }: StreamPiece): string | undefined {
+  const ids = origins.flatMap(({ id, firstId }) => [id, firstId]);
+  const bad = ids.find((id) => numberOf(id) === undefined);
+  return bad === undefined ? undefined : badId(bad);
 }
 
 /** Returns a number that compares like the id. */

@@ -93,6 +93,12 @@ const HTTP_EXAMPLES: Examples = {
       (await http(`/v1/jobs/due:queue/held?receipt=${receipt}`)(gateway)).replace(receipt, "R"),
   ],
   listJobGroups: [http("/v1/jobs/due:queue/groups")],
+  getJob: [
+    (gateway) =>
+      http(`/v1/jobs/due:queue/get?id=${receipt.split(".")[0]}`)(gateway).then((text) =>
+        text.replace(/\d{10,}-\d+/u, "ID"),
+      ),
+  ],
   listJobs: [http("/v1/jobs/due:queue/list?state=waiting")],
 };
 /** Other routes than those of GET write, and the routes of Redis use the table of commands. */

@@ -122,7 +122,7 @@ for (const [store, openStore] of Object.entries(STORES)) {
       if (step % 50 === 0) log.do({ kind: "change-queue", key: "q", change: { does: "tidy" } });
       log.wait(s.of(0, 10, 20));
     }
-    assert.deepEqual(log.digests(), { results: "1f5c18a3ea98a2c2", states: "1eb346aea747a58c" });
+    assert.deepEqual(log.digests(), { results: "223eeac6ee749f54", states: "270284f27157464f" });
   });
 
   test(`A call first removes its own keys if they are due (${store})`, () => {

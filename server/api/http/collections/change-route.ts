@@ -58,12 +58,13 @@ changeRoutes.add(
     const guards = guardsOf(c.var);
     // Both compilations must see the same time.
     const { clusterTime, wallTimeMs } = c.var.gateway.clocks;
-    const { hasExactQueues } = featuresAt(c.var.gateway.reader.featureLevel);
+    const { hasExactQueues, hasJobOrigins } = featuresAt(c.var.gateway.reader.featureLevel);
     const compile = (compilation: Compilation): Buffer | RequestRefusal => {
       const changes = parseChange(key, body, compilation, {
         clusterTime,
         wallTimeMs,
         hasExactQueues,
+        hasJobOrigins,
       });
       if (changes instanceof RequestRefusal) return changes;
       return encodeTransaction(transactionOf(key, changes, conditionOf(header), ttlMs), guards);

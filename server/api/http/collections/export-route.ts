@@ -16,8 +16,10 @@ import {
   type KeyView,
   type KvRecord,
   keyIn,
+  OWN_QUEUE,
   type Paged,
   type PageQuery,
+  textOfId,
 } from "../../../kv/index.ts";
 import { EVERYTHING, rangeScope, type Shown } from "../../due/shown.ts";
 import type { Range } from "../keys/cursor.ts";
@@ -245,6 +247,16 @@ function* piecesOfStream(view: KeyView, key: ByteString, clocks: Clocks): Iterab
         yield { pending: kept.map((entry) => exportedPending(group.name, entry, clocks)) };
       }
     }
+  }
+  for (const items of pagesOf((query) => view.origins(key, query))) {
+    const kept = items.filter(({ id }) => !isCancelled(id));
+    yield {
+      origins: kept.map(({ id, firstId, queue }) => ({
+        id: textOfId(id),
+        firstId: textOfId(firstId),
+        queue: queue === OWN_QUEUE ? undefined : jsonBytes(queue),
+      })),
+    };
   }
   const queue = view.queueSettings(key);
   if (queue === undefined) return;

@@ -55,6 +55,7 @@ export const change = described(
     groups: "Groups to create.",
     consumers: "Consumers to create in existing groups.",
     pending: "Entries to give to consumers of existing groups.",
+    origins: "The first ids of jobs that have moved, and their queues unless that is this one.",
     limits: "Replaces the limits of a queue or of groups of its jobs, and pauses them.",
     grouped: "Sorts some jobs of a queue into their groups. Repeat it until `changed` is 0.",
   },

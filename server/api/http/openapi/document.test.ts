@@ -179,6 +179,8 @@ const SCRIPT: readonly (readonly [number, string, string?, string?])[] = [
   [200, "GET /v1/queues"],
   [200, "GET /v1/jobs/q/list?state=delayed"],
   [200, "POST /v1/jobs/q/promote?id=1-1"],
+  [200, "GET /v1/jobs/q/get?id=1-1"],
+  [412, "POST /v1/jobs/q/rerun?receipt=1-1.1"],
   [200, "POST /v1/queues/g?group=a", "", "job"],
   [200, "PUT /v1/jobs/g/limits", "", '{"rate":5,"per":"1s","eachGroup":{"ordered":true}}'],
   [200, "GET /v1/jobs/g/limits"],

@@ -15,6 +15,7 @@ import {
   packFields,
   QUEUE_CONSUMERS,
   QUEUE_GROUP,
+  type QueueView,
   type Receipt,
   type SessionStamp,
   type StreamChange,
@@ -76,7 +77,10 @@ export function receiptsAnswer(items: readonly (Element | undefined)[]): PlainRe
     item?.value === "lost" ? [receiptText(item.name, item.score)] : [],
   );
   if (count > 0) return jsonAnswer(JSON.stringify({ count, lost }));
-  if (lost.length === 0) return undefined;
+  return lost.length === 0 ? undefined : claimLostResponse();
+}
+
+export function claimLostResponse(): PlainResponse {
   return errorResponse(
     "CLAIM_LOST",
     "The job is gone, was given back, or belongs to another claim. Nothing changed.",
@@ -96,25 +100,33 @@ export interface Job {
   readonly receipt?: string | undefined;
   /** The key of the queue, if the answer shows it. */
   readonly queue?: ByteString | undefined;
+  /** Further members of the job's JSON. */
+  readonly more?: object | undefined;
 }
 
-/** `revision` is that of the claim. */
-export function jobOf(entry: Element, claim: Claim, revision: number): Job {
+/** `revision` is that of the claim. `rates` is the queue, if reruns can count towards its rates. */
+export function jobOf(entry: Element, claim: Claim, revision: number, rates?: QueueView): Job {
   const receipt = claim.hasReceipts ? receiptText(entry.name, revision) : undefined;
   const queue = claim.showsQueue ? claim.key : undefined;
-  return { entry, deliveries: entry.score, receipt, queue };
+  const isRated = claim.hasReceipts && rates?.hasRate(splitLane(entry.value).lane);
+  const more = isRated ? { hasRate: true } : undefined;
+  return { entry, deliveries: entry.score, receipt, queue, more };
 }
 
 /** With reserved `room`, the answer is sent in pieces. */
-export function jobsAnswer(jobs: readonly Job[], room?: LargeAnswer): PlainResponse {
-  if (room !== undefined) return room.send(plainHeaders(), joined(answerParts(jobs)));
+export function jobsAnswer(
+  jobs: readonly Job[],
+  room?: LargeAnswer,
+  headers = plainHeaders(),
+): PlainResponse {
+  if (room !== undefined) return room.send(headers, joined(answerParts(jobs)));
   const texts = jobs
     .map(partsOf)
     .map(
       ([before, value, after]) =>
         before + valueToJsonFields(value instanceof Map ? beginningOf(value) : value) + after,
     );
-  return jsonAnswer(`{"jobs":[${texts.join("")}]}`);
+  return jsonAnswer(`{"jobs":[${texts.join("")}]}`, headers);
 }
 
 function* answerParts(jobs: readonly Job[]): IterableIterator<Part> {
@@ -136,12 +148,13 @@ export function entryOf(value: ByteString, type: ValueType): ByteString {
 }
 
 /** Returns the value of a job, between the JSON before and after the value. */
-function partsOf({ entry, deliveries, receipt, queue }: Job, at: number) {
+function partsOf({ entry, deliveries, receipt, queue, more }: Job, at: number) {
   const first = queue === undefined ? "" : `"queue":${JSON.stringify(textOf(nameOf(queue)))},`;
   const before = `${at > 0 ? "," : ""}{${first}"id":"${textOfId(entry.name)}",`;
   const last = receipt === undefined ? "" : `,"receipt":"${receipt}"`;
   const { job, members } = splitJob(entry.value);
-  const after = `,"deliveries":${deliveries}${members}${last}}`;
+  const further = more === undefined ? "" : `,${JSON.stringify(more).slice(1, -1)}`;
+  const after = `,"deliveries":${deliveries}${further}${members}${last}}`;
   return [before, valueIn(job), after] as const;
 }
 

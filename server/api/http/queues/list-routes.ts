@@ -1,6 +1,10 @@
 /** The routes that show queues and their jobs, and change nothing. */
 import type * as z from "zod";
-import { jobListSchema, queueListSchema } from "../../../../clients/contract/queue-contract.ts";
+import {
+  foundJobsSchema,
+  jobListSchema,
+  queueListSchema,
+} from "../../../../clients/contract/queue-contract.ts";
 import {
   type ByteString,
   databaseOf,
@@ -28,9 +32,10 @@ import { answerInParts } from "../response/json-parts.ts";
 import { Resource } from "../routing/resource.ts";
 import type { Input, RouteCall } from "../routing/route.ts";
 import { queueAt } from "./counts.ts";
+import { jobAnswer } from "./find-job.ts";
 import { cursorOf, FIRST_POSITION } from "./job-cursor.ts";
 import { beginningOf, cutText, splitJob, valueIn } from "./jobs.ts";
-import { deadKeyOf, jobListQuery, queueListQuery, queueName } from "./queue-queries.ts";
+import { deadKeyOf, jobListQuery, jobQuery, queueListQuery, queueName } from "./queue-queries.ts";
 
 type JobList = Input<ByteString, z.output<typeof jobListQuery>>;
 
@@ -88,6 +93,34 @@ queueListRoutes.add(
     return respond(runRead(gateway, read, (_, used) => jobsPage(c.var, used)));
   },
 );
+
+queueListRoutes.add(
+  {
+    method: "GET",
+    path: "/v1/jobs/:name/get",
+    id: "getJob",
+    summary: "Show one job with its whole value, without claiming it",
+    right: (call) => keysOfJob(call).map((key) => ({ right: "read", key })),
+    param: queueName,
+    query: jobQuery,
+    answers: [
+      json(
+        described(foundJobsSchema, "The job, also as a dead letter."),
+        "The list is empty if the job is gone.",
+      ),
+    ],
+    errors: ["BAD_KEY", "WRONG_TYPE", "NO_ROOM", ...READING_KEYS],
+  },
+  (c) => {
+    const { gateway, query } = c.var;
+    const read = readOf(query, () => keysOfJob(c.var).map(keyScope));
+    return respond(runRead(gateway, read, (_, used) => jobAnswer(c.var, used)));
+  },
+);
+
+function keysOfJob(call: Input<ByteString, z.output<typeof jobQuery>>): readonly ByteString[] {
+  return [keyIn(call.query.db, call.param), deadKeyOf(call)];
+}
 
 async function queuesPage(
   call: RouteCall<Input<unknown, z.output<typeof queueListQuery>>>,

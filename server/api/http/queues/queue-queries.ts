@@ -195,6 +195,10 @@ export const promoteQuery = queueQuery.extend({
   id: z.array(jobId, IDS).max(LIMITS.jobsMax).describe("The id of a delayed job."),
 });
 export const countsQuery = readQuery.extend({ db: QUERY.db, deadLetter });
+export const jobQuery = countsQuery.extend({
+  id: jobId.describe("The id that the job got when it was added, or its present one."),
+});
+export const rerunQuery = queueQuery.extend({ receipt: receipt.describe(A_RECEIPT) });
 
 export const groupQuery = queueQuery.extend({ group: onlyGroup });
 export const pauseQuery = groupQuery

@@ -93,6 +93,21 @@ test("the date of an imported job and a tidying keep their format of level 14", 
   ]);
 });
 
+test("a rerun and imported origins keep their format of level 14", () => {
+  const id = "0123456789abcdef";
+  const changes = [
+    { does: "rerun", receipt: { id, revision: 7 } },
+    { does: "set-origins", jobs: [{ id, queue: "q", firstId: "fedcba9876543210" }] },
+  ] as const;
+  const commands = changes.map((change) =>
+    Buffer.from(encodeOperation({ kind: "change-queue", key: "k", change }, {})).toString("hex"),
+  );
+  assert.deepEqual(commands, [
+    "040e000000000301001c0001006b12303132333435363738396162636465660700000000000000",
+    "040e000000000301001c0001006b130100000030313233343536373839616263646566010000007166656463626139383736353433323130",
+  ]);
+});
+
 test("an eviction keeps its format of feature level 8", () => {
   const command = encodeEviction([{ key: keyIn(1, "k"), revision: 7 }]);
   assert.equal(command.toString("hex"), "034d40010001086b0700000000000000");

@@ -12,7 +12,14 @@ import {
   union,
 } from "../../1-store/bytes/format.ts";
 import { KEY, VALUE } from "./field-formats.ts";
-import type { DeadLetter, JobLimits, QueueChange, Rate, Receipt } from "./queue-operation.ts";
+import type {
+  DeadLetter,
+  JobLimits,
+  MovedJob,
+  QueueChange,
+  Rate,
+  Receipt,
+} from "./queue-operation.ts";
 import { ID } from "./stream-codec.ts";
 
 export const RECEIPT: Format<Receipt> = struct({ id: ID, revision: UINT });
@@ -23,6 +30,7 @@ const JOB_LIMITS: Format<JobLimits> = struct({
   rate: optional(RATE),
   ordered: optional(FLAG),
 });
+const MOVED_JOB: Format<MovedJob<ByteRange>> = struct({ id: ID, queue: VALUE, firstId: ID });
 const receipts = list(U32, RECEIPT);
 const deadLetter = optional(DEAD_LETTER);
 
@@ -55,4 +63,6 @@ export const QUEUE_CHANGE: Format<QueueChange<ByteRange>> = union("does", {
   resume: [15, { lane: optional(VALUE) }],
   index: [16, {}],
   tidy: [17, {}],
+  rerun: [18, { receipt: RECEIPT }],
+  "set-origins": [19, { jobs: list(U32, MOVED_JOB) }],
 });

@@ -17,6 +17,18 @@ export interface DeadLetter<Text> {
   readonly maxDeliveries: number;
 }
 
+/** Where a job that has moved was added. */
+export interface Origin<Text> {
+  /** The name of that queue. It is empty while the job is there, since a queue can be renamed. */
+  readonly queue: Text;
+  readonly firstId: EntryId;
+}
+
+export interface MovedJob<Text> extends Origin<Text> {
+  /** The present id. */
+  readonly id: EntryId;
+}
+
 /** At most `count` jobs start in any window of `perMs`. */
 export interface Rate {
   readonly count: number;
@@ -89,13 +101,18 @@ export type QueueChange<Text> =
   /** From level 9 on: those of these jobs that are still delayed become due. */
   | { readonly does: "promote"; readonly ids: readonly EntryId[] }
   /** From level 12 on: a release that takes back the delivery, and so never makes a dead letter. */
-  | { readonly does: "postpone"; readonly receipts: readonly Receipt[]; readonly delayMs: number };
+  | { readonly does: "postpone"; readonly receipts: readonly Receipt[]; readonly delayMs: number }
+  /** From level 14 on: counts another start of a claimed job, if the rates allow that now. */
+  | { readonly does: "rerun"; readonly receipt: Receipt }
+  /** From level 14 on: an import gives those of these jobs that exist their origins. */
+  | { readonly does: "set-origins"; readonly jobs: readonly MovedJob<Text>[] };
 
 /**
  * The result has elements, which are named by the ids of jobs:
  *
  * - `claim`: the score is the number of deliveries, and `count` is the revision for the receipts;
  * - with receipts: the score is the revision of the receipt, and the value is "held" or "lost".
+ *   After `rerun`, `count` is the time until the rates allow a start, and 0 if one was counted.
  *
  * After a move or a cancellation, `count` is the number of jobs; the steps of `cancel-lane` count
  * each job once. `isMore` says that a claim, a move, `cancel-lane` or `index` met the limits of one

@@ -49,7 +49,7 @@ function check(elements: LoadedStore, head: Head): number {
   const { id, stream } = head;
   let records = 0;
   let bytes = 0;
-  for (const range of stream ? rangesOfStream(elements, id) : [rangeOfCollection(id)]) {
+  for (const range of stream ? rangesOfStream(elements, id, stream) : [rangeOfCollection(id)]) {
     elements.scan(range, (record) => {
       records += 1;
       bytes += bytesOfRecord(record);

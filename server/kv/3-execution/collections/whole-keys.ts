@@ -137,5 +137,5 @@ export class WholeKeys {
 function rangesOf(elements: RecordView, head: Head): readonly KeyRange[] {
   return head.stream === undefined
     ? [rangeOfCollection(head.id)]
-    : rangesOfStream(elements, head.id);
+    : rangesOfStream(elements, head.id, head.stream);
 }

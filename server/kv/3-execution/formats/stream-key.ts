@@ -9,6 +9,7 @@
  *     4 | group 4 | 4 | consumer 4 | id 16     the same, by consumer
  *     4 | group 4 | 5 | state 1 | time 6 | id 16     the same by time, if the group is a queue's
  *     4 | group 4 | 6 to 16 | …         the lanes of a queue (lane-key.ts)
+ *     4 | 0 4 | 17 or 18 | …            the origins of jobs that have moved (job-origin.ts)
  */
 
 import { LIMITS } from "../../../../clients/contract.ts";
@@ -33,7 +34,7 @@ import {
 } from "./element-key.ts";
 import { JOB_STATES, type JobState, QUEUE_GROUP } from "./job-state.ts";
 import { idIn, LAST_ID, ZERO_ID } from "./stream-id.ts";
-import { atMost, type GroupState, groupIn } from "./stream-records.ts";
+import { atMost, type GroupState, groupIn, type StreamState } from "./stream-records.ts";
 
 const ID_BYTES = 16;
 const TIME_BYTES = 6;
@@ -51,7 +52,10 @@ const LANE_PARTS = {
   laneSlot: 15,
   cancelled: 16,
 };
-const PARTS = { consumer: 1, name: 2, delivery: 3, owned: 4, timed: 5, ...LANE_PARTS } as const;
+const GROUP_PARTS = { consumer: 1, name: 2, delivery: 3, owned: 4, timed: 5 };
+const PARTS = { ...GROUP_PARTS, ...LANE_PARTS, origin: 17, presentId: 18 } as const;
+/** The number in the keys of records that outlast all groups. No group has it. */
+export const NO_GROUP = 0;
 export type LanePart = keyof typeof LANE_PARTS;
 type Part = keyof typeof PARTS;
 
@@ -207,9 +211,11 @@ export function entryInKey({ bytes, to }: ByteRange): EntryId {
 export function rangesOfStream(
   elements: Pick<RecordView, "scan">,
   id: CollectionId,
+  { hasOrigins }: StreamState,
 ): readonly KeyRange[] {
   const groups = rangeOfCollection(id, "group");
   const ranges = [rangeOfCollection(id, "name"), groups];
+  if (hasOrigins) ranges.push(rangeWithPrefix(workOf(id, NO_GROUP)));
   elements.scan(groups, ({ valueBytes }) => {
     return ranges.push(rangeWithPrefix(workOf(id, groupIn(valueBytes).number))) > 0;
   });

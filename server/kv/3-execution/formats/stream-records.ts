@@ -27,6 +27,8 @@ export interface StreamState {
   readonly isQueue: boolean;
   /** Whether the queue has lanes, limits or a pause (lane-records.ts). */
   readonly hasLanes: boolean;
+  /** Whether a job has had an origin since the stream was last empty (job-origin.ts). */
+  readonly hasOrigins: boolean;
 }
 
 export interface GroupState {
@@ -119,6 +121,7 @@ const UNKNOWN = COUNT_MAX + 1;
 /** Stored with the number of groups, which is far lower. */
 const QUEUE_BIT = 2 ** 24;
 const LANES_BIT = 2 ** 25;
+const ORIGINS_BIT = 2 ** 26;
 /** The last number that a group or a consumer can have. */
 export const ORDINAL_MAX = 2 ** 32 - 1;
 
@@ -132,7 +135,10 @@ export function writeStreamState(target: Buffer, at: number, state: StreamState)
   const rest = at + 2 * ID_BYTES;
   setUint48(target, rest, atMost(state.added));
   setUint48(target, rest + NUMBER_BYTES, state.records);
-  const bits = (state.isQueue ? QUEUE_BIT : 0) + (state.hasLanes ? LANES_BIT : 0);
+  const bits =
+    (state.isQueue ? QUEUE_BIT : 0) +
+    (state.hasLanes ? LANES_BIT : 0) +
+    (state.hasOrigins ? ORIGINS_BIT : 0);
   setUint32(target, rest + 2 * NUMBER_BYTES, state.groups + bits);
   setUint32(target, rest + 2 * NUMBER_BYTES + ORDINAL_BYTES, state.groupsMade);
 }
@@ -149,6 +155,7 @@ export function streamStateAt(source: Buffer, at: number): StreamState {
     groupsMade: uint32At(source, rest + 2 * NUMBER_BYTES + ORDINAL_BYTES),
     isQueue: (groups & QUEUE_BIT) !== 0,
     hasLanes: (groups & LANES_BIT) !== 0,
+    hasOrigins: (groups & ORIGINS_BIT) !== 0,
   };
 }
 

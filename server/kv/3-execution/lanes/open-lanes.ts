@@ -302,6 +302,19 @@ export class OpenLanes {
     return view.windowOf(view.queue) <= view.now.time;
   }
 
+  /**
+   * Counts a further start of a running job towards the rates. If one of them allows none now,
+   * returns the time until both do. The job has its slot, and a pause lets it finish.
+   */
+  noteRerun(name: ByteString): number {
+    const { view } = this;
+    const gates = this.hasIndex ? [view.queue, this.lane(name)] : [view.queue];
+    const waitMs = Math.max(...gates.map((gate) => view.windowOf(gate))) - view.now.time;
+    if (waitMs > 0) return waitMs;
+    for (const gate of gates) this.#countStart(gate);
+    return 0;
+  }
+
   #countStart(gate: LaneRecord | QueueRecord): void {
     if (this.view.limitsOf(gate).rate === undefined) return;
     this.changing(gate.name);

@@ -36,8 +36,10 @@ export function changeLanes(queue: OpenQueue, change: Change, allowance: Allowan
   const counted = (count: number, isMore = false): Executed =>
     done(count > 0, { ...elementsOf(queue.stream.length, count), isMore });
   switch (change.does) {
-    case "cancel":
-      return counted(change.ids.filter((id) => queue.findLive(id) && queue.cancel(id)).length);
+    case "cancel": {
+      const ids = change.ids.map((id) => queue.presentId(id));
+      return counted(ids.filter((id) => queue.findLive(id) && queue.cancel(id)).length);
+    }
     case "index":
       queue.openLanes().beginIndex();
       return queue.prepare(allowance) ? counted(0) : counted(1, true);

@@ -26,7 +26,16 @@ const NOTEWORTHY = [
   "held by rate",
   "held by lanes",
 ];
-const OF_LEVEL_14 = ["same date", "started in order", "slot kept", "kept slot freed", "over quota"];
+const OF_LEVEL_14 = [
+  "same date",
+  "started in order",
+  "slot kept",
+  "kept slot freed",
+  "over quota",
+  "died",
+  "rerun",
+  "rerun held by rate",
+];
 
 function restarted(log: LogWriter, openStore: OpenStore): LogWriter {
   const machine = new KvStateMachine({ openStore });

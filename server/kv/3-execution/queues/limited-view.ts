@@ -70,6 +70,15 @@ class LimitedView extends QueueView {
     return this.nextStart(idleMs) <= this.#lanes.now.time;
   }
 
+  override hasRate(name: ByteString): boolean {
+    const lanes = this.#lanes;
+    return (lanes.queue.limits.rate ?? lanes.limitsOf(lanes.lane(name)).rate) !== undefined;
+  }
+
+  override get hasLanes(): boolean {
+    return true;
+  }
+
   override get hold(): Hold | undefined {
     const lanes = this.#lanes;
     const own = lanes.holdOf(lanes.queue);

@@ -5,8 +5,9 @@ import { type ByteRange, rangeOf } from "../../1-store/bytes/byte-range.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import { laneOf } from "../../2-commands/command/job-lane.ts";
 import type { Receipt } from "../../2-commands/command/queue-operation.ts";
-import type { EntryId } from "../../2-commands/command/stream-operation.ts";
+import type { EntryId, NewId } from "../../2-commands/command/stream-operation.ts";
 import type { KeyStores } from "../collections/collections.ts";
+import { OWN_QUEUE } from "../formats/job-origin.ts";
 import {
   type JobState,
   POSTPONED_CONSUMER,
@@ -14,7 +15,7 @@ import {
   QUEUE_GROUP,
 } from "../formats/job-state.ts";
 import type { LaneRecord } from "../formats/lane-records.ts";
-import { ZERO_ID } from "../formats/stream-id.ts";
+import { idOf, ZERO_ID } from "../formats/stream-id.ts";
 import { entryKey, queueGroupOf } from "../formats/stream-key.ts";
 import { isPrepared } from "../lanes/lane-status.ts";
 import { OpenLanes } from "../lanes/open-lanes.ts";
@@ -32,6 +33,12 @@ const CONSUMERS: Readonly<Record<Hidden, ByteString>> = {
   ...QUEUE_CONSUMERS,
   postponed: POSTPONED_CONSUMER,
 };
+
+/**
+ * A dead letter is found by its present id and by its first one. Ids are times, so with sequence
+ * numbers from 0, the present id of one job would often be the first id of another.
+ */
+const DEAD_LETTER_SEQUENCE = 1_000_000n;
 
 export class OpenQueue {
   readonly key: ByteRange;
@@ -87,10 +94,20 @@ export class OpenQueue {
   }
 
   /** Returns undefined if the stream has no ids left. */
-  append(entry: ByteRange): EntryId | undefined {
-    const id = this.stream.addEntry({ kind: "now" }, entry, this.#moment.wallMs);
+  append(entry: ByteRange, wanted: NewId = { kind: "now" }): EntryId | undefined {
+    const id = this.stream.addEntry(wanted, entry, this.#moment.wallMs);
     if (id !== undefined) this.lanes?.enter(id, this.lanes.laneOfJob(id, entry), true);
     return id;
+  }
+
+  get deadLetterId(): NewId {
+    const id = idOf(BigInt(this.#moment.wallMs), DEAD_LETTER_SEQUENCE);
+    return id > this.stream.state.last ? { kind: "exact", id } : { kind: "now" };
+  }
+
+  /** Returns the id under which a job has come back to this queue, or else the given one. */
+  presentId(id: EntryId): EntryId {
+    return this.stream.presentIdOf({ queue: OWN_QUEUE, firstId: id }) ?? id;
   }
 
   view(): QueueView {

@@ -16,12 +16,14 @@ import { laneOf } from "../../2-commands/command/job-lane.ts";
 import {
   type DeadLetter,
   isLaneChange,
+  type Origin,
   type QueueChange,
   type QueueOperation,
   type Receipt,
 } from "../../2-commands/command/queue-operation.ts";
-import type { EntryId } from "../../2-commands/command/stream-operation.ts";
+import type { EntryId, NewId } from "../../2-commands/command/stream-operation.ts";
 import type { Element, OperationResult } from "../../2-commands/results/result.ts";
+import { OWN_QUEUE } from "../formats/job-origin.ts";
 import { receiptOfVisibility } from "../formats/job-state.ts";
 import { textOfId } from "../formats/stream-id.ts";
 import { indexBytes } from "../lanes/lane-sizes.ts";
@@ -105,6 +107,10 @@ class QueueExecution {
         return this.#moveJobs(change);
       case "promote":
         return this.#promote(change);
+      case "rerun":
+        return this.#rerun(change);
+      case "set-origins":
+        return this.#setOrigins(change);
       case "acknowledge":
         return this.#withReceipts(change, ({ id }, entry) => queue.delete(id, entry));
       case "renew":
@@ -186,8 +192,8 @@ class QueueExecution {
     return elementsOf(queue.stream.length, 1, [{ name: id, value: "", score: 0 }]);
   }
 
-  #append(queue: OpenQueue, value: ByteRange): EntryId {
-    const id = queue.append(value);
+  #append(queue: OpenQueue, value: ByteRange, wanted?: NewId): EntryId {
+    const id = queue.append(value, wanted);
     assert(id !== undefined, "a queue without enough ids is refused");
     return id;
   }
@@ -317,7 +323,7 @@ class QueueExecution {
   #promote({ ids }: Change<"promote">): OperationResult {
     const queue = this.#queue;
     let count = 0;
-    for (const id of ids) {
+    for (const id of ids.map((given) => queue.presentId(given))) {
       if (!queue.group.isDelayed(id, this.#execution.moment.time)) continue;
       if (queue.lanes !== undefined && queue.stream.hasExactQueues && !queue.findLive(id)) continue;
       queue.delay(id, 0, queue.deliveriesOf(id));
@@ -325,6 +331,23 @@ class QueueExecution {
     }
     this.#isChanged = count > 0;
     return elementsOf(queue.stream.length, count);
+  }
+
+  #rerun({ receipt }: Change<"rerun">): OperationResult {
+    const queue = this.#queue;
+    const { id, revision } = receipt;
+    const entry = queue.group.receiptOf(id) === revision ? queue.findLive(id) : undefined;
+    const waitMs = (entry && queue.lanes?.noteRerun(laneOf(entry))) ?? 0;
+    return elementsOf(queue.stream.length, waitMs, [used(receipt, entry !== undefined)]);
+  }
+
+  #setOrigins({ jobs }: Change<"set-origins">): OperationResult {
+    const { stream } = this.#queue;
+    const found = jobs.filter(({ id }) => this.#queue.find(id) !== undefined);
+    for (const { id, queue, firstId } of found)
+      stream.setOrigin(id, { queue: textOf(queue), firstId });
+    this.#isChanged = found.length > 0;
+    return elementsOf(stream.length, found.length);
   }
 
   /** Offers jobs to `take`. Returns whether a limit stopped the loop early. */
@@ -401,25 +424,32 @@ class QueueExecution {
     const { hasQueueInFailures } = this.#execution.keys.features;
     const name = hasQueueInFailures ? nameOf(textOf(this.#queue.key)) : undefined;
     const failed = this.#withFailure(id, entry, error, name);
-    return (failed !== undefined && this.#move(id, to, entry, failed)) || this.#move(id, to, entry);
+    const move = (value: ByteRange) => this.#move(id, to, entry, value, "dies");
+    return (failed !== undefined && move(failed)) || move(entry);
   }
 
   /** Unlike a dead letter, a job that is moved on purpose gives its new queue an index. */
   #moveBack(id: EntryId, to: ByteRange): boolean {
     const { keys, allowance } = this.#execution;
     const entry = this.#entryOf(id);
-    if (!this.#move(id, to, entry)) return false;
+    if (!this.#move(id, to, entry, entry, "returns")) return false;
     if (keys.features.hasLanes && this.#target?.beginLanesFor(entry))
       this.#target.prepare(allowance);
     return true;
   }
 
   /** Returns false if a quota has no room. Quotas count the moved jobs only at the end. */
-  #move(id: EntryId, to: ByteRange, entry: ByteRange, value = entry): boolean {
+  #move(
+    id: EntryId,
+    to: ByteRange,
+    entry: ByteRange,
+    value: ByteRange,
+    how: "dies" | "returns",
+  ): boolean {
     const queue = this.#queue;
     const { keys, allowance } = this.#execution;
     allowance.writtenBytes -= lengthOf(value);
-    // A full queue must drain, so the lane's own records in the other queue do not count.
+    // A full queue must drain, so the check leaves out the origin and the lane's own records.
     const ofIndex = indexBytes(laneOf(entry));
     const hasIndex = this.#target?.lanes?.hasIndex ?? keys.collections.headOf(to)?.stream?.hasLanes;
     const bytes = this.#movedBytes + entryBytes(value) + (hasIndex ? ofIndex : 0);
@@ -431,8 +461,23 @@ class QueueExecution {
     this.#movedBytes = bytes;
     this.#freedBytes = freedBytes;
     this.#target ??= this.#open(to);
-    this.#append(this.#target, value);
+    const target = this.#target;
+    const isDying = how === "dies" && keys.features.hasJobOrigins;
+    const origin =
+      queue.stream.originOf(id) ?? (isDying ? { queue: OWN_QUEUE, firstId: id } : undefined);
+    const moved = this.#append(target, value, isDying ? target.deadLetterId : undefined);
+    if (origin !== undefined)
+      target.stream.setOrigin(moved, originAfterMove(origin, queue.key, to));
     queue.delete(id);
     return true;
   }
+}
+
+function originAfterMove(
+  { queue, firstId }: Origin<ByteString>,
+  from: ByteRange,
+  to: ByteRange,
+): Origin<ByteString> {
+  const name = queue === OWN_QUEUE ? nameOf(textOf(from)) : queue;
+  return { queue: name === nameOf(textOf(to)) ? OWN_QUEUE : name, firstId };
 }

@@ -19,6 +19,7 @@ import {
 import type { Refused } from "../../2-commands/results/result.ts";
 import type { KeyStores } from "../collections/collections.ts";
 import { isOtherThan } from "../formats/head.ts";
+import { ORIGIN_BYTES } from "../formats/job-origin.ts";
 import { QUEUE_CONSUMERS, QUEUE_GROUP } from "../formats/job-state.ts";
 import { hasLimits } from "../formats/lane-records.ts";
 import { LAST_ID, LAST_IDS, ZERO_ID } from "../formats/stream-id.ts";
@@ -45,6 +46,7 @@ export function refusalInQueue(
   if (change.does === "add" && lengthOf(change.value) > limits.elementBytesMax) return "too-large";
   if ("receipts" in change && change.receipts.length > JOBS_PER_COMMAND) return "too-many-keys";
   if ("ids" in change && change.ids.length > JOBS_PER_COMMAND) return "too-many-keys";
+  if ("jobs" in change && change.jobs.length > 2 * JOBS_PER_COMMAND) return "too-many-keys";
   const ofLanes = isLaneChange(change) ? refusalOfSettings(change) : undefined;
   if (ofLanes !== undefined) return ofLanes;
   const to = targetOf(change);
@@ -100,6 +102,10 @@ export function grownByQueue(keys: KeyStores, { key, change }: QueueOperation<By
     return grownByJobs(keys, key, bytes + bytesInLanes(keys, key, change.value));
   }
   const nothing = { key, bytes: 0, keys: 0 };
+  if (change.does === "set-origins") {
+    const bytes = change.jobs.reduce((sum, { queue }) => sum + ORIGIN_BYTES + lengthOf(queue), 0);
+    return { ...nothing, bytes };
+  }
   if (change.does === "claim") {
     const isWork = !change.onlyPending && keys.collections.headOf(key)?.stream?.hasLanes !== true;
     return { ...nothing, isWork };

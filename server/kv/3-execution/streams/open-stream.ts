@@ -3,12 +3,21 @@
  * writes the head at the end. Unlike other collections, a stream may be empty.
  */
 
-import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
+import { type ByteRange, rangeOf } from "../../1-store/bytes/byte-range.ts";
+import type { ByteString } from "../../1-store/records/record.ts";
 import type { StoredRecord } from "../../1-store/records/record-store.ts";
+import type { Origin } from "../../2-commands/command/queue-operation.ts";
 import type { EntryId, NewId } from "../../2-commands/command/stream-operation.ts";
 import type { KeyStores } from "../collections/collections.ts";
 import type { CollectionId } from "../formats/element-key.ts";
 import type { Head } from "../formats/head.ts";
+import {
+  originKey,
+  originOf,
+  originToBytes,
+  presentIdKey,
+  presentIdOf,
+} from "../formats/job-origin.ts";
 import { nextId, ZERO_ID } from "../formats/stream-id.ts";
 import { entryKey } from "../formats/stream-key.ts";
 import { atMost, type GroupState, NEW_GROUP, type StreamState } from "../formats/stream-records.ts";
@@ -23,6 +32,7 @@ const NEW: StreamState = {
   groupsMade: 0,
   isQueue: false,
   hasLanes: false,
+  hasOrigins: false,
 };
 
 export class OpenStream {
@@ -79,7 +89,8 @@ export class OpenStream {
 
   /** Returns undefined if the id would not be the highest. */
   addEntry(wanted: NewId, value: ByteRange, wallMs: number): EntryId | undefined {
-    const { last, deleted, added, records, groups, groupsMade, isQueue, hasLanes } = this.state;
+    const { last, deleted, added, records, groups, groupsMade, isQueue, hasLanes, hasOrigins } =
+      this.state;
     const id = nextId(wanted, last, wallMs);
     if (id === undefined) return undefined;
     this.put(entryKey(this.id, id), value, true);
@@ -93,6 +104,7 @@ export class OpenStream {
       groupsMade,
       isQueue,
       hasLanes,
+      hasOrigins,
     };
     return id;
   }
@@ -101,8 +113,35 @@ export class OpenStream {
   deleteEntry(id: EntryId, isThere = false): boolean {
     if (!this.remove(entryKey(this.id, id), isThere)) return false;
     this.length -= 1;
+    this.removeOrigin(id);
     if (id > this.state.deleted) this.state = { ...this.state, deleted: id };
     return true;
+  }
+
+  originOf(job: EntryId): Origin<ByteString> | undefined {
+    return this.state.hasOrigins ? originOf(this.elements, this.id, job) : undefined;
+  }
+
+  presentIdOf(origin: Origin<ByteString>): EntryId | undefined {
+    return this.state.hasOrigins ? presentIdOf(this.elements, this.id, origin) : undefined;
+  }
+
+  /** A queue that is created anew may use an id again. Then the later job gets the origin. */
+  setOrigin(job: EntryId, origin: Origin<ByteString>): void {
+    this.removeOrigin(job);
+    const earlier = this.presentIdOf(origin);
+    if (earlier !== undefined) this.removeOrigin(earlier);
+    this.put(originKey(this.id, job), originToBytes(origin));
+    this.put(presentIdKey(this.id, origin), rangeOf(job));
+    this.state = { ...this.state, hasOrigins: true };
+  }
+
+  /** Whoever removes an entry other than by `deleteEntry` calls this. */
+  removeOrigin(job: EntryId): void {
+    const origin = this.originOf(job);
+    if (origin === undefined) return;
+    this.remove(originKey(this.id, job), true);
+    this.remove(presentIdKey(this.id, origin), true);
   }
 
   /** Counts another group, which the caller saves. */
@@ -135,6 +174,7 @@ export class OpenStream {
       groupsMade,
       isQueue,
       hasLanes,
+      hasOrigins: this.state.hasOrigins && this.length > 0,
     };
     const { id, length } = this;
     const head: Head = { kind: "stream", id, length, bytes: this.#bytes, stream };

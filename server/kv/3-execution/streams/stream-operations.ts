@@ -189,6 +189,7 @@ export class StreamOperations {
     for (const key of keys) {
       this.#lanes?.leave(entryInKey(key));
       stream.remove(key, true);
+      if (stream.state.hasOrigins) stream.removeOrigin(entryInKey(key));
     }
     if (stream.state.isQueue) releaseDeleted(stream, keys.map(entryInKey));
     stream.length -= keys.length;

@@ -13,6 +13,7 @@ import type {
   StoredRecord,
 } from "../../1-store/records/record-store.ts";
 import { laneOf } from "../../2-commands/command/job-lane.ts";
+import type { MovedJob } from "../../2-commands/command/queue-operation.ts";
 import type { EntryId } from "../../2-commands/command/stream-operation.ts";
 import type { Element } from "../../2-commands/results/result.ts";
 import { holdAll, releaseAll, type Views } from "../../3-execution/collections/all-stores.ts";
@@ -21,6 +22,7 @@ import { MergedKeys } from "../../3-execution/collections/merged-keys.ts";
 import { elementByScore, elementOf } from "../../3-execution/formats/element.ts";
 import { keyBehind, nameInKey, rangeOfCollection } from "../../3-execution/formats/element-key.ts";
 import { type Head, headIn } from "../../3-execution/formats/head.ts";
+import { allOrigins, originIn } from "../../3-execution/formats/job-origin.ts";
 import { jobStateOf, lagOf } from "../../3-execution/formats/job-state.ts";
 import { LaneKeys, laneInKey } from "../../3-execution/formats/lane-key.ts";
 import { laneIn, queueIn } from "../../3-execution/formats/lane-records.ts";
@@ -162,6 +164,14 @@ export class KeyView {
         count,
       };
     });
+  }
+
+  /** The jobs that have moved, by their present ids. */
+  origins(key: ByteString, query: PageQuery): Paged<MovedJob<ByteString>> {
+    return this.#page(allOrigins(this.#head(key).id), query, (record) => ({
+      id: entryInKey(record.key),
+      ...originIn(record.valueBytes),
+    }));
   }
 
   /** Undefined for a stream without lanes, limits or a pause. */

@@ -322,7 +322,7 @@ export class PlainCollections {
       const before: Collection = this.#all.get(name) ?? { kind: "stream", ...NOTHING };
       const stream = before.stream ?? new PlainStream();
       const save = () => this.#put(name, { ...before, stream, elements: stream.items }, revision);
-      return { stream, queue: new PlainQueue(stream, now, nameOf(key)), save };
+      return { stream, queue: new PlainQueue(stream, now, nameOf(name)), save };
     };
     const { stream, queue, save } = open(key);
     const { isChanged, items, count } = queue.do(change, revision);
@@ -330,7 +330,7 @@ export class PlainCollections {
     const to = change.does === "append" ? undefined : targetOf(change);
     if (to !== undefined && queue.moved.length > 0) {
       const target = open(to);
-      for (const value of queue.moved) target.queue.append(value);
+      for (const job of queue.moved) target.queue.receive(job);
       target.save();
     }
     return { ...elementsResult(stream.items.length, items), count };

@@ -5,7 +5,10 @@ import type {
   QueueChange,
   Receipt,
 } from "../../../../server/kv/2-commands/command/queue-operation.ts";
-import type { StreamTime } from "../../../../server/kv/2-commands/command/stream-operation.ts";
+import type {
+  NewId,
+  StreamTime,
+} from "../../../../server/kv/2-commands/command/stream-operation.ts";
 import { packFields, unpackFields } from "../../../../server/kv/index.ts";
 import {
   consumerIn,
@@ -15,6 +18,7 @@ import {
   hasDeadline,
   type Item,
   idOf,
+  type PlainOrigin,
   type PlainStream,
   textOfId,
 } from "./streams.ts";
@@ -41,6 +45,13 @@ interface Waiting {
   readonly isUnread: boolean;
 }
 
+interface Moved {
+  readonly value: string;
+  /** It names its queue. */
+  readonly origin: PlainOrigin | undefined;
+  readonly isDead: boolean;
+}
+
 const GROUP = "workers";
 const CLAIMED = "http:claimed";
 const DELAYED = "http:delayed";
@@ -48,16 +59,18 @@ const FAILURES_FROM_LEVEL = 8;
 const DEADLINES_FROM_LEVEL = 13;
 const NAMES_FROM_LEVEL = 13;
 const DATES_FROM_LEVEL = 14;
+const ORIGINS_FROM_LEVEL = 14;
+const DEAD_LETTER_SEQUENCE = 1_000_000n;
 
 /** One operation. The caller adds the jobs in `moved` to the other queue. */
 export class PlainQueue {
-  readonly moved: string[] = [];
+  readonly moved: Moved[] = [];
   readonly #stream: PlainStream;
   readonly #now: QueueMoment;
   readonly #name: string;
   #isChanged = false;
 
-  /** `name` is needed only by an operation that can make a dead letter. */
+  /** `name` is needed only by an operation that can move a job. */
   constructor(stream: PlainStream, now: QueueMoment, name = "") {
     this.#name = name;
     this.#stream = stream;
@@ -72,9 +85,22 @@ export class PlainQueue {
     return { ...done, isChanged: this.#isChanged };
   }
 
-  append(value: string): Item {
+  /** Takes a job that has moved from another queue. */
+  receive({ value, origin, isDead }: Moved): void {
+    const first = (BigInt(this.#now.wallMs) << 64n) + DEAD_LETTER_SEQUENCE;
+    const isExact = isDead && this.#now.level >= ORIGINS_FROM_LEVEL && first > this.#stream.last;
+    const { name } = this.append(
+      value,
+      isExact ? { kind: "exact", id: textOfId(first) } : undefined,
+    );
+    if (origin === undefined) return;
+    const queue = origin.queue === this.#name ? "" : origin.queue;
+    this.#stream.setOrigin(idOf(name), { ...origin, queue });
+  }
+
+  append(value: string, id: NewId = { kind: "now" }): Item {
     this.#changed();
-    const plain = { id: { kind: "now" }, onlyExisting: false, trim: undefined } as const;
+    const plain = { id, onlyExisting: false, trim: undefined } as const;
     const done = this.#stream.do({ does: "add", value, ...plain }, this.#now);
     if (typeof done === "string" || done.items[0] === undefined) throw new Error("no id is left");
     return done.items[0];
@@ -97,8 +123,8 @@ export class PlainQueue {
       for (const { id, value } of this.#taken(
         byTime([...this.#unread(), ...this.#due(Infinity)]),
       )) {
-        this.#delete(id);
-        if (this.moved.push(value) === change.limit) break;
+        this.#move(id, value, false);
+        if (this.moved.length === change.limit) break;
       }
       return { count: this.moved.length, items: [] };
     }
@@ -106,8 +132,7 @@ export class PlainQueue {
       for (const id of change.ids.map(idOf)) {
         const value = this.#valueOf(id);
         if (value === undefined) continue;
-        this.#delete(id);
-        this.moved.push(value);
+        this.#move(id, value, false);
       }
       return { count: this.moved.length, items: [] };
     }
@@ -161,7 +186,8 @@ export class PlainQueue {
     return { count: items.length > 0 ? revision : 0, items };
   }
 
-  #promotes(id: bigint): boolean {
+  #promotes(given: bigint): boolean {
+    const id = this.#stream.presentIdOf({ queue: "", firstId: given }) ?? given;
     const pending = this.#pending(id);
     if (pending?.owner.name !== DELAYED || pending.time <= this.#now.time) return false;
     this.#hide(id, DELAYED, 0, pending.count);
@@ -257,8 +283,16 @@ export class PlainQueue {
 
   #dies(id: bigint, value: string, deadLetter: DeadLetter<string> | undefined): boolean {
     if ((this.#pending(id)?.count ?? 0) < (deadLetter?.maxDeliveries ?? Infinity)) return false;
+    this.#move(id, value, true);
+    return true;
+  }
+
+  #move(id: bigint, value: string, isDead: boolean): void {
+    const isFirst = isDead && this.#now.level >= ORIGINS_FROM_LEVEL;
+    const known = this.#stream.originOf(id) ?? (isFirst ? { queue: "", firstId: id } : undefined);
+    const origin = known && { ...known, queue: known.queue || this.#name };
     this.#delete(id);
-    return this.moved.push(value) > 0;
+    this.moved.push({ value, origin, isDead });
   }
 
   #hide(id: bigint, consumer: string, forMs: number, count: number, receipt?: number): void {

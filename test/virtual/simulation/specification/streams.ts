@@ -22,6 +22,7 @@ type Reason = Extract<KvResult, { readonly kind: "refused" }>["reason"];
 type Id = bigint;
 
 interface Entry {
+  readonly origin?: PlainOrigin | undefined;
   readonly id: Id;
   readonly value: string;
 }
@@ -88,6 +89,12 @@ export function textOfId(id: Id): string {
   return Buffer.from(id.toString(16).padStart(ID_DIGITS, "0"), "hex").toString("latin1");
 }
 
+/** `queue` is empty while a job is in the queue to which it was added. */
+export interface PlainOrigin {
+  readonly queue: string;
+  readonly firstId: Id;
+}
+
 export class PlainStream {
   #entries: readonly Entry[] = [];
   /** The highest id so far, also of entries that are gone. */
@@ -100,8 +107,30 @@ export class PlainStream {
     return this.#entries.map(({ id, value }) => ({ name: textOfId(id), value, score: 0 }));
   }
 
+  get last(): Id {
+    return this.#last;
+  }
+
   replace(id: Id, value: string): void {
-    this.#entries = this.#entries.map((entry) => (entry.id === id ? { id, value } : entry));
+    this.#entries = this.#entries.map((entry) => (entry.id === id ? { ...entry, value } : entry));
+  }
+
+  originOf(id: Id): PlainOrigin | undefined {
+    return this.#find(id)?.origin;
+  }
+
+  presentIdOf({ queue, firstId }: PlainOrigin): Id | undefined {
+    return this.#entries.find(({ origin }) => origin?.queue === queue && origin.firstId === firstId)
+      ?.id;
+  }
+
+  /** An earlier job with the same origin loses it. */
+  setOrigin(id: Id, origin: PlainOrigin): void {
+    const earlier = this.presentIdOf(origin);
+    this.#entries = this.#entries.map((entry) => {
+      if (entry.id === id) return { ...entry, origin };
+      return entry.id === earlier ? { ...entry, origin: undefined } : entry;
+    });
   }
 
   group(name: string): Group | undefined {
@@ -114,7 +143,7 @@ export class PlainStream {
     return groups.reduce(
       (sum, { consumers, pending, isQueue }) =>
         sum + 1 + 2 * consumers.length + (isQueue ? 3 : 2) * pending.length,
-      0,
+      2 * this.#entries.filter(({ origin }) => origin !== undefined).length,
     );
   }
 

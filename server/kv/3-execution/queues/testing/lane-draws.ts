@@ -39,7 +39,7 @@ export class LaneDraws {
     this.#stepMs = stepMs;
   }
 
-  /** With the present date, it also draws jobs that share a date, and cancels running jobs. */
+  /** With the present date, it also draws jobs that share a date, and cancels or reruns jobs. */
   draw(wallMs?: number): Operation<string> {
     const key = this.#key;
     if (wallMs !== undefined && this.#random.below(8) === 0) {
@@ -50,6 +50,9 @@ export class LaneDraws {
       const atMs = Math.ceil(wallMs / everyMs) * everyMs;
       return { kind: "add-job", key, value: this.#entry(), delayMs: 0, atMs };
     }
+    const latest = wallMs === undefined ? undefined : this.#receipts.at(-1);
+    if (latest !== undefined && this.#random.below(16) === 0)
+      return { kind: "change-queue", key, change: { does: "rerun", receipt: latest } };
     this.#plainDraws -= 1;
     if (this.#random.below(150) === 0) this.#planCleanUp();
     const dice = this.#random.below(100);

@@ -10,8 +10,10 @@ import type { Operation } from "../../../2-commands/command/operation.ts";
 import {
   isSetting,
   type JobLimits,
+  type MovedJob,
   type QueueChange,
   type Receipt,
+  targetOf,
 } from "../../../2-commands/command/queue-operation.ts";
 import type { StreamChange, StreamTime } from "../../../2-commands/command/stream-operation.ts";
 import type { ElementsResult, KvResult } from "../../../2-commands/results/result.ts";
@@ -20,6 +22,7 @@ import { LEVEL_14 } from "../../../testing/levels.ts";
 import { hasLimits } from "../../formats/lane-records.ts";
 import { ZERO_ID } from "../../formats/stream-id.ts";
 import type { QueueView } from "../queue-view.ts";
+import { checkOrigins } from "./origin-judge.ts";
 
 type Change<Does> = Extract<QueueChange<string>, { readonly does: Does }>;
 
@@ -97,6 +100,7 @@ export class LaneJudge {
     const isChanged = revision !== this.#revision;
     this.#revision = revision;
     if (queue === undefined) return false;
+    const before = this.#of(undefined);
     this.#noteEligible();
     if (result.kind === "refused" && result.reason === "over-quota") this.#checkRefusal(operation);
     else if (operation.kind === "acknowledge-job") {
@@ -119,6 +123,9 @@ export class LaneJudge {
     this.#checkAge(queue);
     this.#checkNextStart(queue);
     if (isChanged) this.#checkRecords(reader, queue);
+    const to = operation.kind === "change-queue" ? targetOf(operation.change) : undefined;
+    if (isChanged && to !== undefined && this.#isExact)
+      this.#checkDeaths(checkOrigins(reader, to), before);
     return isChanged;
   }
 
@@ -207,6 +214,7 @@ export class LaneJudge {
       for (const [at, receipt] of change.receipts.entries())
         assert.equal(result.items[at]?.value, this.#use(receipt, change, queue) ? "held" : "lost");
     } else if (change.does === "claim") this.#claim(change, result, queue, isChanged);
+    else if (change.does === "rerun") this.#rerun(change.receipt, result);
     else if (change.does === "add") this.#add(result, change.value, change.delayMs);
     else if (change.does === "promote") {
       for (const job of change.ids.flatMap((id) => this.#jobs.get(id) ?? []))
@@ -312,6 +320,19 @@ export class LaneJudge {
     if (queue.hold !== undefined) this.#count(`held by ${queue.hold.reason}`);
   }
 
+  #rerun(receipt: Receipt, { items, count: waitMs }: ElementsResult): void {
+    const job = this.#held(receipt);
+    assert.equal(items[0]?.value, job === undefined ? "lost" : "held");
+    if (job === undefined) return;
+    const names = [undefined, job.lane];
+    const leftMs = (starts: "starts" | "sureStarts") =>
+      Math.max(0, ...names.map((name) => this.#window(name, starts) - this.#now));
+    assert.ok(waitMs >= leftMs("sureStarts"), "1: a rerun exceeds a rate");
+    assert.ok(waitMs <= leftMs("starts"), "1: a rerun waits only for a rate");
+    this.#count(waitMs > 0 ? "rerun held by rate" : "rerun");
+    if (waitMs === 0) this.#countStart(job.lane);
+  }
+
   #checkStart(job: Job): void {
     const now = this.#now;
     assert.ok(job.due <= now, "a job starts when it is due");
@@ -340,13 +361,17 @@ export class LaneJudge {
     this.#count("started in order");
   }
 
-  #noteStart(lane: string): void {
-    this.#count("started");
+  #countStart(lane: string): void {
     for (const name of [undefined, lane]) {
       if (this.#limits(name).rate === undefined) continue;
       this.#gate(name).starts.push(this.#now);
       this.#gate(name).sureStarts.push(this.#now);
     }
+  }
+
+  #noteStart(lane: string): void {
+    this.#count("started");
+    this.#countStart(lane);
     this.#gate(lane).passedBy.clear();
     for (const name of this.#lanes())
       if (name !== lane && this.#isEligible(name)) this.#gate(name).passedBy.add(lane);
@@ -458,6 +483,15 @@ export class LaneJudge {
       assert.deepEqual({ waiting, delayed, claimed }, this.#countsOf(name), `6: lane "${name}"`);
   }
 
+  /** A job that leaves in a claim or a release has died, unless it was cancelled. */
+  #checkDeaths(dead: readonly MovedJob<string>[], before: readonly Job[]): void {
+    for (const { id } of before.filter((job) => !job.isCancelled && !this.#jobs.has(job.id))) {
+      const isFound = dead.some(({ queue, firstId }) => queue === this.key && firstId === id);
+      assert.ok(isFound, "11: a dead letter keeps its first id");
+      this.#count("died");
+    }
+  }
+
   #checkAge(queue: QueueView): void {
     const waiting = this.#of(undefined).filter(({ due }) => due <= this.#now);
     if (!this.#isExact || !waiting.every(({ isTimed }) => isTimed)) return;
@@ -500,12 +534,8 @@ export class LaneJudge {
       gate.unswept = isKept(name) && this.#isOutdated(name) ? gate.unswept + 1 : 0;
       assert.ok(gate.unswept <= WRITES_TO_SWEEP, `7: the records of "${name}" are removed`);
     }
-    const group = view.group(this.key, "workers");
-    if (stream.hasLanes || group === undefined) return;
-    const entries = view.get(this.key)?.collection?.length ?? 0;
-    const ofGroup = 1 + 2 * (group.consumers + group.pending) + (group.order?.records ?? 0);
-    assert.equal(stream.records, entries + ofGroup, "8: a plain queue has no further records");
-    this.#count("plain");
+    assert.deepEqual(checkOrigins(reader, this.key), [], "11: only a move records an origin");
+    if (!stream.hasLanes) this.#count("plain");
   }
 
   #count(what: string): void {
