@@ -34,15 +34,16 @@ export async function withUnknownFields(update: ItemUpdate): Promise<object | un
   const { stored, parse } = update;
   const next = update.next();
   // Most updates leave nothing out, and need no further run of the schema.
-  if (missingIn(next, stored, undefined).next().done) return undefined;
-  const before = await parse(stored);
-  const missing = [...missingIn(next, stored, Object(before).value)];
+  if (missingIn(next, stored, undefined).next().done && hasAllNames(next, stored)) return undefined;
+  const output: unknown = Object(await parse(stored)).value;
+  const missing = [...missingIn(next, stored, output), ...missingInMoved(next, stored, output)];
   const tried = new Set<string>();
   const kept: Missing[] = [];
   for (const field of missing) {
-    const { name, path } = field;
-    // One item of a list stands for all.
-    const place = JSON.stringify([...path.filter((part) => typeof part === "string"), name]);
+    const { holder, name, path } = field;
+    // One item of a list stands for all with the same fields.
+    const names = path.filter((part) => typeof part === "string");
+    const place = JSON.stringify([names, name, Object.keys(holder)]);
     if (tried.has(place)) continue;
     tried.add(place);
     if (!(await isIgnored(field, next, update))) continue;
@@ -101,6 +102,42 @@ function* missingIn(
     const successor = isRecord(item) && !isRecord(items[at]) ? some : (items[at] ?? some);
     yield* missingIn(successor, item, outputs[at], [...path, at], parents);
   }
+}
+
+/** An object may have moved to any place where `next` has one with all of its known fields. */
+function* missingInMoved(
+  next: unknown,
+  stored: unknown,
+  output: unknown,
+): Generator<Missing, void, undefined> {
+  const places = recordsWithin(next);
+  const seen = new Set<string>();
+  for (const field of missingIn(output, stored, output)) {
+    const known = Object.keys(field.holder).filter((name) => field.holder[name] !== undefined);
+    const shape = JSON.stringify([field.name, known]);
+    if (field.path.length === 0 || seen.has(shape)) continue;
+    seen.add(shape);
+    for (const holder of places) {
+      const has = (name: string): boolean => Object.hasOwn(holder, name);
+      if (known.every(has) && !has(field.name)) yield { ...field, holder };
+    }
+  }
+}
+
+function hasAllNames(next: unknown, stored: unknown): boolean {
+  const namesIn = (value: unknown): string[] => recordsWithin(value).flatMap(Object.keys);
+  const names = new Set(namesIn(next));
+  return namesIn(stored).every((name) => names.has(name));
+}
+
+/** Returns the objects at any depth below the top. */
+function recordsWithin(value: unknown): readonly Fields[] {
+  const parts = new Set([value]);
+  for (const part of parts) {
+    for (const inner of isRecord(part) ? Object.values(part) : itemsOf(part))
+      if (typeof inner === "object") parts.add(inner);
+  }
+  return [...parts].slice(1).filter(isRecord);
 }
 
 function itemsOf(value: unknown): readonly unknown[] {

@@ -17,6 +17,7 @@ const TOKENS = /\\.|"|-?\d[\d.eE+-]*/gu;
 const INTEGER = /^(-?\d+)(?:\.0+)?$/u;
 /** Other languages print a double with up to so many digits. */
 const DOUBLE_DIGITS = 17;
+const EXPONENT_FROM = 1e21;
 
 interface NumberToken {
   readonly text: string;
@@ -105,9 +106,32 @@ export function firstRounded(stored: readonly NumberToken[], written: string): s
   })?.text;
 }
 
+/**
+ * Returns the first large integer of `stored` that `written` has only in a converted form: with the
+ * digits that `BigInt` gives its double, or as the string of a `BigInt.prototype.toJSON`.
+ */
+export function firstConverted(stored: string, written: string): string | undefined {
+  if (!LARGE.test(stored)) return undefined;
+  const numbers = new Set([...numbersIn(written)].map(({ text }) => text));
+  for (const { text } of numbersIn(stored)) {
+    const number = Number(text);
+    if (Number.isSafeInteger(number) || !INTEGER.test(text) || numbers.has(text)) continue;
+    const isQuoted = "toJSON" in BigInt.prototype && written.includes(`"${text}"`);
+    const double = Number.isFinite(number) ? String(BigInt(number)) : "";
+    if (
+      isQuoted ||
+      (!isRoundable(text) && double !== text.replace(INTEGER, "$1") && numbers.has(double))
+    )
+      return text;
+  }
+  return undefined;
+}
+
 function isRoundable(text: string): boolean {
   if (text.length < 16) return false;
   const number = Number(text);
+  // JavaScript writes such a number with an exponent.
+  if (Math.abs(number) >= EXPONENT_FROM && INTEGER.test(text)) return true;
   const digits = digitsOf(text);
   if (Number.isNaN(number) || digits === digitsOf(String(number))) return false;
   if (INTEGER.test(text) || digits.length > DOUBLE_DIGITS) return true;

@@ -8,7 +8,7 @@ import { invalid } from "./record.ts";
 const MEANINGS: readonly (readonly [meaning: string, pattern: RegExp, own: string])[] = [
   [
     "an expiry",
-    /expir| p?ttl|ttl(?:ms|s|secs?|seconds)? | p?(?:ex|px|exp)(?:at|ms|time|date)? |deadline|life ?(?:time|span)|time ?to ?live|max ?age|valid ?(?:until|till|to|thru|through) | timeout | lease(?:id)? /u,
+    /expir| p?ttl|ttl(?:ms|s|secs?|seconds)? | p?(?:ex|px|exp)(?:at|ms|time|date)? |(?:delete|end|remove)[sd]? (?:at|after) | until |deadline|life ?(?:time|span)|time ?to ?live|max ?age|valid ?(?:until|till|to|thru|through) | timeout | lease(?:id)? /u,
     "ttl, ttlMs or expiresAt",
   ],
   [
@@ -29,7 +29,13 @@ export function requireHarmless(name: string, value: unknown, isOfCloudflare = f
   if (/^ (?:namespace|partition) $/u.test(words) && value === "default") return;
   const isEncoding = / (?:value ?)?(?:type|format) $/u.test(words) && ENCODING.test(String(value));
   const found = MEANINGS.find(([, pattern]) => pattern.test(isEncoding ? "encoding" : words));
-  if (found === undefined) return;
+  if (found === undefined) {
+    // Only one level, as in `options.ttl`: deeper fields belong to the data of a note.
+    const inner =
+      typeof value === "object" && !name.includes(".") ? Object.entries(Object(value)) : [];
+    for (const [field, part] of inner) requireHarmless(`${name}.${field}`, part);
+    return;
+  }
   const [meaning, , own] = found;
   const instead =
     isOfCloudflare && OF_CLOUDFLARE.test(name)

@@ -72,7 +72,10 @@ const CLOUDFLARE: JsonForm = {
 const CONSUL: JsonForm = {
   name: "consul kv export",
   // `consul kv import` takes the names in either case.
-  read: (record) => fromConsul(record["key"] ?? record["Key"], record["value"] ?? record["Value"]),
+  read: (record) =>
+    formOf(record, undefined) === ETCD
+      ? invalid("it is a record of etcd, whose key is base64, too; use --format etcd")
+      : fromConsul(record["key"] ?? record["Key"], record["value"] ?? record["Value"]),
   covers: (field, record) =>
     /^(?:[Kk]ey|[Vv]alue)$/u.test(field) || (/^[Ff]lags$/u.test(field) && record[field] === 0),
 };

@@ -607,7 +607,7 @@ test("Consul and etcd are recognized by what jq and other programs leave of them
 test("a dropped field that names an expiry, an encoding or a database refuses the file", async () => {
   const names = {
     "an expiry":
-      "TTL,ttl_seconds,cacheTtl,pttl,expires,Expires At,expirationTtl,exptime,EX,max-age,validUntil",
+      "TTL,ttl_seconds,cacheTtl,pttl,expires,Expires At,expirationTtl,exptime,EX,max-age,validUntil,deleteAt,ends_at",
     "an encoding": "encoding,valueEncoding,isBase64,b64,compressed",
     "a database": "db,DB,db_index,namespace,Partition",
   };
@@ -624,6 +624,9 @@ test("a dropped field that names an expiry, an encoding or a database refuses th
         assert.deepEqual((await read(file)).records, [["a", "red"]]);
     }
   }
+  await assert.rejects(read('{"key":"a","value":"x y","options":{"ttl":5}}'), /"options.ttl"/u);
+  const ofEtcd = '{"key":"YQ==","value":"cmVk","mod_revision":1}';
+  await assert.rejects(read(ofEtcd, { format: "consul" }), /--format etcd/u);
   await assert.rejects(read("key,value,type\na,red,binary"), /"type" names an encoding/u);
   await assert.rejects(read('{"key":"a","value":"red","expiration":5}'), /--format cloudflare/u);
   for (const name of ["note", "title", "settlement", "release", "feedback", "example", "text2"]) {

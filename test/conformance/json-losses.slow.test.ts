@@ -232,7 +232,10 @@ test("An update may replace a large number, and keep one that no read has rounde
   const text = `{${kept},"e":0.10000000000000001,"f":1000000000000000000000,"id":7134567890123456789}`;
   await kv.put("c/k", text, { type: "json" });
   await kv.updateJson<object>("c/k", (value) => ({ ...value, id: "7134567890123457000" }));
-  assert.equal(await storedText(kv), `{${kept},"e":0.1,"f":1e+21,"id":"7134567890123457000"}`);
+  assert.equal(
+    await storedText(kv),
+    `{${kept},"e":0.1,"f":1000000000000000000000,"id":"7134567890123457000"}`,
+  );
 });
 
 test("getJson returns a record with a typed value, and refuses another type", async () => {

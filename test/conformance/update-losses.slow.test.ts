@@ -125,6 +125,51 @@ test("Each update may replace a long number, and keep a double with 17 digits", 
   }
 });
 
+test("An update changes no untouched integer by a conversion to a bigint or from one", async () => {
+  const kv = openKv(":memory:");
+  const items = kv.collection("c", z.object({ id: z.coerce.bigint(), n: z.int() }));
+  const touch = () => kv.updateJson<Fields>("c/k", (value) => ({ ...value, n: 1 }));
+  const store = (id: string) => kv.put("c/k", `{"id":${id},"n":0}`, { type: "json" });
+  await store("1234569806920441000");
+  const coerced = items.update("k", (item) => ({ ...item, n: 1 }));
+  await assert.rejects(coerced, { ...INVALID, message: /would round 1234569806920441000/u });
+  for (const id of ["1234569806920441000", "25000000000000000000000"]) {
+    await store(id);
+    await touch();
+    assert.equal(await storedText(kv), `{"id":${id},"n":1}`);
+  }
+  await store("1234567890123456789");
+  for (const convert of [String, Number]) {
+    const toJSON = function (this: bigint): unknown {
+      return convert(this);
+    };
+    Object.defineProperty(BigInt.prototype, "toJSON", { value: toJSON, configurable: true });
+    try {
+      await assert.rejects(touch, INVALID);
+      await kv.putJson("small", 5n);
+    } finally {
+      Reflect.deleteProperty(BigInt.prototype, "toJSON");
+    }
+  }
+});
+
+test("An update is refused if it moves an object that has an unknown field", async () => {
+  const kv = openKv(":memory:");
+  const item = z.object({ id: z.int(), savedAt: z.int().optional() });
+  const schema = z.object({ cart: z.array(item), saved: z.record(z.string(), item) });
+  await kv.putJson("c/k", { cart: [{ id: 1, gift: "x" }], saved: {} });
+  const moved = kv.collection("c", schema).update("k", (before) => ({
+    cart: [],
+    saved: { first: { id: 0, ...before?.cart[0], savedAt: 5 } },
+  }));
+  await assert.rejects(moved, { ...INVALID, message: /cart\.0\.gift/u });
+});
+
+test("An export of all databases refuses an undefined prefix", async () => {
+  const all = openKv(":memory:").exportLines({ prefix: undefined, allDatabases: true });
+  await assert.rejects(async () => all[Symbol.asyncIterator]().next(), INVALID);
+});
+
 const STORAGES = [{}, { storeParsed: false }, { serializer: superjson }] as const;
 
 test("An update keeps the fields that its schema does not know, and a put drops them", async () => {
