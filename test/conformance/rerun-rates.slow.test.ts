@@ -65,6 +65,7 @@ test("A further run uses up a start, which the next job lacks", async () => {
 test("A waiting run starts soon after its rate is removed, also in a pause", async () => {
   const { queue, runs } = await started(ONE);
   await kv.advance(1_000);
+  assert.deepEqual(runs, [1]);
   await queue.pause();
   await queue.setLimits({});
   await kv.advance(10_000);

@@ -335,8 +335,7 @@ class QueueExecution {
 
   #rerun({ receipt }: Change<"rerun">): OperationResult {
     const queue = this.#queue;
-    const { id, revision } = receipt;
-    const entry = queue.group.receiptOf(id) === revision ? queue.findLive(id) : undefined;
+    const entry = this.#heldBy(receipt);
     const waitMs = (entry && queue.lanes?.noteRerun(laneOf(entry))) ?? 0;
     return elementsOf(queue.stream.length, waitMs, [used(receipt, entry !== undefined)]);
   }
@@ -382,6 +381,12 @@ class QueueExecution {
     return isMore;
   }
 
+  /** Returns the job's entry if the receipt is valid. */
+  #heldBy({ id, revision }: Receipt): ByteRange | undefined {
+    const queue = this.#queue;
+    return queue.group.receiptOf(id) === revision ? queue.findLive(id) : undefined;
+  }
+
   #withReceipts(
     { does, receipts }: Extract<QueueChange<ByteRange>, { readonly receipts: unknown }>,
     change: (held: Receipt, entry: ByteRange) => void,
@@ -389,9 +394,8 @@ class QueueExecution {
   ): OperationResult {
     const queue = this.#queue;
     const items = receipts.map((receipt): Element => {
-      const { id, revision } = receipt;
-      const entry = queue.group.receiptOf(id) === revision ? queue.findLive(id) : undefined;
-      const isHeld = entry !== undefined && isAllowed?.(id) !== false;
+      const entry = this.#heldBy(receipt);
+      const isHeld = entry !== undefined && isAllowed?.(receipt.id) !== false;
       if (isHeld) change(receipt, entry);
       else if (does !== "renew") queue.endCancelled(receipt);
       return used(receipt, isHeld);
