@@ -19,13 +19,17 @@ interface Watched {
 const CHECK_MS = 500;
 /** A younger job waits for the next check. */
 const AGE_MS_MIN = 200;
+/** A check that takes longer has met an outage. */
+const OUTAGE_MS = 1_000;
 
 export class ClaimChecks {
   readonly #caller: ClusterCaller;
   readonly #watched = new Set<Watched>();
   #cancelTimer: (() => void) | undefined;
   #ignoreWrites: (() => void) | undefined;
-  #isAsking = false;
+  /** Undefined while no check is under way. */
+  #askedMs: number | undefined;
+  #outageMs = Number.NEGATIVE_INFINITY;
   /** Whether a job may have been lost since the last check began. */
   #isInDoubt = false;
 
@@ -43,6 +47,17 @@ export class ClaimChecks {
     return () => this.#forget(job);
   }
 
+  /** Whether the cluster has left a check unanswered since that time. */
+  hadOutageSince(sinceMs: number): boolean {
+    this.#noteOutage();
+    return this.#outageMs >= sinceMs;
+  }
+
+  #noteOutage(): void {
+    const nowMs = this.#caller.clock.now();
+    if (nowMs - (this.#askedMs ?? nowMs) >= OUTAGE_MS) this.#outageMs = nowMs;
+  }
+
   #forget(job: Watched): void {
     if (!this.#watched.delete(job) || this.#watched.size > 0) return;
     this.#cancelTimer?.();
@@ -53,7 +68,7 @@ export class ClaimChecks {
 
   readonly #plan = (delayMs = CHECK_MS): void => {
     this.#isInDoubt = true;
-    if (this.#isAsking || this.#watched.size === 0) return;
+    if (this.#askedMs !== undefined || this.#watched.size === 0) return;
     this.#cancelTimer ??= this.#caller.clock.after(delayMs, () => void this.#check());
   };
 
@@ -63,14 +78,15 @@ export class ClaimChecks {
     const old = [...this.#watched].filter(({ sinceMs }) => startMs - sinceMs >= AGE_MS_MIN);
     this.#cancelTimer = undefined;
     this.#isInDoubt = clock.onWrite === undefined || old.length < this.#watched.size;
-    this.#isAsking = true;
+    this.#askedMs = startMs;
     const asking: Promise<void>[] = [];
     for (const queue of new Set(old.map((job) => job.queue))) {
       const jobs = old.filter((job) => job.queue === queue);
       while (jobs.length > 0) asking.push(this.#ask(queue, jobs.splice(0, LIMITS.jobsMax)));
     }
     await Promise.all(asking);
-    this.#isAsking = false;
+    this.#noteOutage();
+    this.#askedMs = undefined;
     if (this.#isInDoubt) this.#plan(Math.max(AGE_MS_MIN, startMs + CHECK_MS - clock.now()));
   }
 

@@ -31,3 +31,8 @@ export function releaseOf(queueName: string, receipt: string): Release {
   ]);
   return { name: "job.release", method: "POST", path };
 }
+
+export function ackOf(queueName: string, receipt: string): Release {
+  const path = withQuery(`${queuePath(queueName)}/ack`, [["receipt", receipt]]);
+  return { name: "job.ack", method: "POST", path };
+}

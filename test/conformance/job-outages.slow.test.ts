@@ -5,6 +5,7 @@ import {
   DelayedError,
   type Fetch,
   type KvClientOptions,
+  TimeoutError,
   type Transaction,
   type WorkOptions,
 } from "../../clients/index.ts";
@@ -289,6 +290,42 @@ test("A handler that ends long after stop has the whole timeout for its transact
   await world.recoverAfter(26_000);
   await stopped;
   assert.deepEqual(await world.result(), { runs: 1, effects: 1, left: 0, dead: 0 });
+});
+
+test("The close acknowledges a finished job that the stop has given up", async () => {
+  const world = new World();
+  const { kv, clock } = world.client;
+  const worker = await world.work(() => {
+    world.fault = "outage";
+  });
+  await clock.settle(worker.stop());
+  world.fault = undefined;
+  await clock.settle(kv.close());
+  assert.deepEqual(await world.result(), { runs: 1, effects: 0, left: 0, dead: 0 });
+});
+
+for (const isSilent of [false, true]) {
+  test(`A handler whose own call fails in an outage uses no delivery (silent: ${isSilent})`, async () => {
+    const world = new World();
+    world.isSilent = isSilent;
+    await world.work(async (txn, _signal, run) => {
+      if (run === 1) world.fault = "outage";
+      await world.client.kv.put("progress", "1");
+      txn.add("effects", 1);
+    });
+    await world.recoverAfter(15_000);
+    assert.deepEqual(await world.result(), { runs: 2, effects: 1, left: 0, dead: 0 });
+  });
+}
+
+test("A handler whose call to another cluster times out uses its delivery", async () => {
+  const world = new World();
+  await world.work(async () => {
+    await world.client.sleep(10_000);
+    throw new TimeoutError("no answer", { outcome: "not_applied" });
+  });
+  await world.pass(15_000);
+  assert.deepEqual(await world.result(), { runs: 1, effects: 0, left: 0, dead: 1 });
 });
 
 const CANCELLED: Readonly<Record<string, readonly [number, Handler, WorkOptions?]>> = {

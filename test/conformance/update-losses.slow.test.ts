@@ -131,7 +131,7 @@ test("An update changes no untouched integer by a conversion to a bigint or from
   const touch = () => kv.updateJson<Fields>("c/k", (value) => ({ ...value, n: 1 }));
   const store = (id: string) => kv.put("c/k", `{"id":${id},"n":0}`, { type: "json" });
   await store("1234569806920441000");
-  const coerced = items.update("k", (item) => ({ ...item, n: 1 }));
+  const coerced = items.update("k", (item) => ({ id: item?.id, n: 1 }));
   await assert.rejects(coerced, { ...INVALID, message: /would round 1234569806920441000/u });
   for (const id of ["1234569806920441000", "25000000000000000000000"]) {
     await store(id);

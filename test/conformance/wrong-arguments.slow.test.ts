@@ -193,7 +193,7 @@ test("An undefined revision is refused, unless ifAbsent takes its place", async 
     await assert.rejects(write(untyped({ ifRevision: undefined })), refusal);
     await assert.rejects(write(untyped({ ifRevision: undefined, ifAbsent: false })), refusal);
     assert.equal((await write(untyped({ ifRevision: undefined, ifAbsent: true }))).ok, true);
-    await kv.delete("k");
+    await kv.delete("k", { collections: true });
     await kv.delete("c/k");
   }
   assert.throws(() => kv.txn().ifRevision("k", untyped(undefined)), refusal);

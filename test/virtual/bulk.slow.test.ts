@@ -44,7 +44,7 @@ function start({ clock, onAnswer }: { clock?: ClientClock; onAnswer?: () => void
   return { gateway, client };
 }
 
-async function exported(from: KvClient, prefix?: Key): Promise<string> {
+async function exported(from: KvClient, prefix: Key = ""): Promise<string> {
   const chunks: Uint8Array[] = [];
   let count = 0;
   for await (const lines of from.exportLines({ prefix })) {

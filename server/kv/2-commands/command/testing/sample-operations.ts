@@ -77,7 +77,12 @@ function sampleOnCollection(s: Samples): Operation<string> {
     { kind: "set-elements", key, of, when, than, elements, replaces: s.flag() },
     { kind: "add-to-element", key, of, when, than, name, by },
     { kind: "take", key, of, pick, shows, isWhole: s.maybe(s.flag()) },
-    { kind: "delete-range", ...sampleRange(s), limit: s.below(2), withCollections: s.flag() || undefined },
+    {
+      kind: "delete-range",
+      ...sampleRange(s),
+      limit: s.below(2),
+      withCollections: s.flag() || undefined,
+    },
   );
 }
 
