@@ -88,7 +88,7 @@ for (const rights of ["no token", "a reader's token", "an idler's token"] as con
         assert.deepEqual(together.outcomes, alone.outcomes, name);
         assert.ok(!alone.hasBatch, name);
         // The second add to a group waits for the first.
-        const isShort = SHORT.test(name) && !(name === "queue.addMany" && hasGroup(row));
+        const isShort = SHORT.test(name) && !(name.startsWith("queue.add") && hasGroup(row));
         if (rights === "no token" && isShort) assert.ok(together.hasBatch, name);
         if (together.hasBatch && together.outcomes.join().includes("FORBIDDEN")) refusals += 1;
       }

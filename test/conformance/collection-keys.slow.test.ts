@@ -135,7 +135,7 @@ test("undo does not replace a collection that was stored since", async () => {
 test("the past is counted as it was", async () => {
   await addMember("past");
   const { revision } = fixture.gateway.reader;
-  await client.delete("past");
+  await client.delete("past", { collections: true });
   const counted = (at: number) => client.admin.countCollections({ prefix: "past", revision: at });
   assert.deepEqual([await counted(revision), await counted(revision + 1)], [1, 0]);
   await assert.rejects(

@@ -197,7 +197,10 @@ export const ROWS: Readonly<Record<string, Row | readonly Row[]>> = {
     row([JSON_VALUE, VALUE], { ...GUARDED, ...DUE }),
     row([JSON_VALUE, VALUE], GUARDED),
   ],
-  "queue.addOnce": row("once", JSON_VALUE, { ...GUARDED, ...DUE, ttl: "1h" }),
+  "queue.addOnce": [
+    row("once", JSON_VALUE, { ...GUARDED, ...DUE, ttl: "1h" }),
+    row("once", JSON_VALUE, { ...GUARDED, ttl: "1h" }),
+  ],
   "queue.schedule": [JSON_VALUE, VALUE].map((job) => ({
     args: ["often", job, { every: "1s", group: "b" }],
     after: async (_, client) => {
