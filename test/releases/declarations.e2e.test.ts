@@ -58,6 +58,10 @@ const ACCEPTED: readonly string[] = [
   "raft-kv Transaction.ifItem(collection).delete(id): string became union",
   "raft-kv Transaction.ifItem(collection).update(id): string became union",
   "raft-kv Transaction.ifItem(collection).getMany(ids): string became union",
+  "raft-kv Queue: new required field get",
+  'raft-kv ImportOptions.format: new member "consul"',
+  'raft-kv ImportOptions.format: new member "etcd"',
+  'raft-kv ImportOptions.format: new member "plain"',
 ];
 
 test("The published declarations have not changed since the last release", () => {
