@@ -27,7 +27,10 @@ test("A watch that does not begin says so once, and keeps trying", async () => {
   const { run, cluster } = commandLine({ env }, { clock });
   const changes = [{ type: "delete", cause: "write", key: "a" }];
   const body = `event: change\ndata: ${JSON.stringify({ revision: 1, time: 0, changes })}\n\n`;
-  cluster.fault = () => (clock.now() < 30_000 ? "hang" : { status: 200, body });
+  cluster.fault = ({ path }) => {
+    if (!path.startsWith("/v1/watch")) return undefined;
+    return clock.now() < 30_000 ? "hang" : { status: 200, body };
+  };
   const [code, , complaints] = await run("watch --limit 1");
   assert.equal(code, EXIT.ok);
   assert.match(complaints, /^The watch has not begun.*proxy_buffering off\)\.\n$/u);

@@ -25,8 +25,12 @@ function withStray(stray: string, options: Partial<KvClientOptions> = {}) {
   };
   const strayWrites = () =>
     h.cluster.seen.filter(
-      ({ endpoint, method, path }) =>
-        endpoint.endsWith(stray) && method !== "GET" && !path.startsWith("/v1/sessions"),
+      ({ endpoint, method, path, body }) =>
+        endpoint.endsWith(stray) &&
+        method !== "GET" &&
+        !path.startsWith("/v1/sessions") &&
+        // A watch reads its revision with an empty transaction.
+        body !== '{"then":[]}',
     );
   return { ...h, faults, strayWrites };
 }
