@@ -61,6 +61,12 @@ rangeRoutes.addAccelerated(
     const end = range.end === undefined ? undefined : rangeOf(range.end);
     const deletion = { kind: "delete-range", start, end, limit, withCollections } as const;
     const command = encodeOperation(deletion, guardsOf(call));
-    return sparingCollections(call, [deletion], () => runWrite(call, command));
+    const earlier = {
+      ...deletion,
+      limit: Math.min(limit, LIMITS.rangeKeysMax),
+      withCollections: withCollections || undefined,
+    };
+    const options = { key: "", earlierCommand: () => encodeOperation(earlier, guardsOf(call)) };
+    return sparingCollections(call, [deletion], () => runWrite(call, command, options));
   },
 );

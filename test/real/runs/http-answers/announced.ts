@@ -18,6 +18,7 @@ export type Announced = { readonly reason: string } & (
   | { readonly call: string; readonly added: RegExp }
 );
 
+const READS_NO_BODY: ReadonlySet<string> = new Set(["GET", "HEAD", "DELETE"]);
 const WITHOUT_BODY =
   /\/(?:settle|claim|ack|release|pause|resume|cancel|redrive|promote)$|queues.*renew$/u;
 
@@ -30,15 +31,18 @@ export const ANNOUNCED: readonly Announced[] = [
   {
     reason: "A call that takes no body refuses one, and says so.",
     leavesOut: ({ method, path, body }) =>
-      !["", "{}"].includes(body) && (method === "DELETE" || WITHOUT_BODY.test(path)),
+      !["", "{}"].includes(body) && (READS_NO_BODY.has(method) || WITHOUT_BODY.test(path)),
   },
   {
-    reason: "The deletion of a key refuses a collection, which only the key `a` can be.",
-    leavesOut: ({ method, path, param, query }) =>
-      method === "DELETE" &&
-      path.startsWith("/v1/kv") &&
-      (param === "a" || query.includes("key=a")),
+    reason: "The deletion of a key refuses a collection, unless it has the new parameter.",
+    leavesOut: deletesCollection,
   },
+  { reason: "A delayed job keeps its date.", call: "GET /v1/export", added: /,"dueAt":[^,}]+/gu },
+  ...["/v1/export", "/v1/keys", "/v1/collections/:key", "/v1/quotas"].map((path) => ({
+    reason: "A queue stores its clock, and so has more bytes.",
+    call: `GET ${path}`,
+    added: path === "/v1/quotas" ? /,"bytes":\d+/gu : /(?<="type":"stream"),"bytes":\d+/gu,
+  })),
   {
     reason: "The deletion of a range must say what becomes of collections.",
     sendsInstead: (sent) => {
@@ -48,6 +52,17 @@ export const ANNOUNCED: readonly Announced[] = [
     },
   },
 ];
+
+async function deletesCollection(sent: Generated, other: ComparedNode): Promise<boolean> {
+  const { method, path } = sent;
+  const named = (name: RegExp): string[] => sent.query.filter((part) => name.test(part));
+  const isInQuery = path === "/v1/kv" && named(/^key=/u).length > 0;
+  if (method !== "DELETE" || !(isInQuery || path === "/v1/kv/:key")) return false;
+  const read = { method: "GET", path: isInQuery ? "/v1/collections/" : "/v1/collections/:key" };
+  const query = named(/^(?:key|db)=/u);
+  const asked: Generated = { ...sent, ...read, query, headers: {}, body: "", token: "ADMIN" };
+  return named(/^collections=/u).length > 0 || /^200 .*"length":/u.test(await other.ask(asked));
+}
 
 /** Resolves with the request that both builds should treat alike, or undefined if there is none. */
 export async function alike(
