@@ -241,5 +241,4 @@ export const WRITES_OF_LEVEL_14: readonly Write[] = [
     {"prefix":"<at>rate","target":"changed","value":1}],
     "else":[{"op":"delete","key":"<at>rate"}]}`),
   { line: "DELETE /v1/kv/<at>pages?collections" },
-  { line: "POST /v1/jobs/<at>jobs/rerun?receipt=<receipt>&db=0" },
 ];

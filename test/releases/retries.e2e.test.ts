@@ -36,6 +36,8 @@ const OLD_RELEASES = ["754346d", "8e742f3", "f29f15f"];
 const WITHOUT_RETRIES = [
   ["grantLease", "revokeLease", "renewLease", "acquireLock", "renewLock", "releaseLock"],
   ["settleRequest", "openSession", "closeSession", "claimJobs", "redriveJobs", "promoteJobs"],
+  // A repetition only counts another start.
+  ["rerunJob"],
   ["redisCommand", "redisPipeline", "redisTransaction"],
   ["createToken", "limitToken", "revokeToken", "createTicket", "setRole", "deleteRole"],
   ["setQuota", "deleteQuota", "putBackupNote", "deleteBackupNote", "changeSettings"],
