@@ -65,7 +65,7 @@ async function isIgnored(field: Missing, next: unknown, update: ItemUpdate): Pro
 }
 
 /** Compares only where two runs of the schema agree, since a default may be random or the time. */
-function agrees(output: unknown, first: unknown, second: unknown): boolean {
+export function agrees(output: unknown, first: unknown, second: unknown): boolean {
   if (differenceOf(first, second) === undefined) return differenceOf(first, output) === undefined;
   if (!isRecord(first) && !Array.isArray(first)) return true;
   return Object.keys({ ...Object(first), ...Object(output) }).every((name) =>
@@ -145,7 +145,7 @@ function itemsOf(value: unknown): readonly unknown[] {
   return value instanceof Map || value instanceof Set ? [...value.values()] : [];
 }
 
-function isRecord(value: unknown): value is Fields {
+export function isRecord(value: unknown): value is Fields {
   return Object.prototype.toString.call(value) === "[object Object]";
 }
 

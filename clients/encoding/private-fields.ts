@@ -1,8 +1,8 @@
 /** Recognises objects with private fields, which no reflection shows, by their class's source. */
 
-/** A use of a private field, also as compilers write it for older runtimes. A call has no data. */
+/** A use of a private field, also of one that is compiled or in a WeakMap. A call has no data. */
 const USE =
-  /\bthis\.#[\p{ID_Continue}$]+(?![\p{ID_Continue}$(])|private(?:Field)?Get\w*\)?\(this\b/iu;
+  /\bthis\.#[\p{ID_Continue}$]+(?![\p{ID_Continue}$(])|private(?:Field)?Get\w*\)?\(this\b|\.get\(this\)/iu;
 
 const known = new WeakMap<object, boolean>();
 

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runInNewContext } from "node:vm";
 import superjson from "superjson";
+import * as z from "zod";
 import type { KvClient } from "../../clients/index.ts";
 import { openKv } from "../../server/node/embed/memory/memory.ts";
 
@@ -55,6 +56,12 @@ test("Each call refuses each part that JSON would lose, and names its place", as
     new Price(),
     new (class extends Price {})(),
     new (class {
+      cents(): unknown {
+        return hidden.get(this);
+      }
+    })(),
+    new (class {
+      readonly currency = "EUR";
       cents(): unknown {
         return hidden.get(this);
       }
@@ -202,6 +209,65 @@ test("A number that JavaScript has written stays a number, beside a bigint", asy
     ["__proto__", ID],
     ["numbers", numbers],
   ]);
+});
+
+/** A double prints these digits, but has the value 1234569806920441088. */
+const LIKE_DOUBLE = 1234569806920441000n;
+
+test("A read and a write keep the digits of each 64-bit id", async () => {
+  const kv = openKv(":memory:");
+  const ids = Array.from({ length: 3_000 }, (_, at) =>
+    BigInt.asUintN(64 - (at % 11), ID * BigInt(at)),
+  );
+  const text = `[${LIKE_DOUBLE},${ids}]`;
+  await kv.put("c/k", text, { type: "json" });
+  const read = (await kv.getJson<unknown[]>("c/k"))?.value;
+  assert.equal(`[${read}]`, text);
+  for (const [name, write] of Object.entries(WRITES)) {
+    await write(kv, read);
+    if (/queue/u.test(name)) assert.deepEqual((await kv.queue("q").claim())?.value, read, name);
+    else assert.equal(await storedText(kv), text, name);
+  }
+});
+
+test("A schema that wants a bigint gets the digits of an id that prints like a double", async () => {
+  for (const id of [z.bigint(), z.coerce.bigint()]) {
+    const kv = openKv(":memory:");
+    const items = kv.collection("c", z.object({ ids: z.array(id), n: z.int() }));
+    await items.put("k", { ids: [LIKE_DOUBLE, ID], n: 0 });
+    assert.deepEqual((await items.get("k"))?.value.ids, [LIKE_DOUBLE, ID]);
+    await kv.put("c/k", `{"ids":[${LIKE_DOUBLE}],"n":0,"newer":1}`, { type: "json" });
+    await items.update("k", (item) => item && { ...item, n: 1 });
+    assert.equal(await storedText(kv), `{"ids":[${LIKE_DOUBLE}],"n":1,"newer":1}`);
+  }
+  const kv = openKv(":memory:");
+  await kv.put("c/k", `{"id":${LIKE_DOUBLE},"ns":${2 ** 60}}`, { type: "json" });
+  const numbers = kv.collection("c", z.object({ ns: z.number() }));
+  assert.deepEqual((await numbers.get("k"))?.value, { ns: 2 ** 60 });
+  const mixed = kv.collection("c", z.object({ id: z.coerce.bigint(), ns: z.number() }));
+  assert.deepEqual((await mixed.get("k"))?.value, { id: LIKE_DOUBLE, ns: 2 ** 60 });
+});
+
+test("A number beyond 2^53 is no id and no name, since it may have been rounded", async () => {
+  const kv = openKv(":memory:");
+  const items = kv.collection("c");
+  const calls: readonly ((id: number) => unknown)[] = [
+    (id) => items.put(id, 1),
+    (id) => items.get(id),
+    (id) => items.getMany([id]),
+    (id) => items.delete(-id),
+    (id) => kv.txn().putItem(items, id, 1).commit(),
+    (id) => kv.collection(id),
+    (id) => kv.queue(id),
+    (id) => kv.lock(id, () => {}),
+  ];
+  for (const call of calls) {
+    await assert.rejects(async () => call(Number(ID)), { ...INVALID, message: /as a string/u });
+    await call(Number.MAX_SAFE_INTEGER);
+  }
+  await items.put(ID, 1);
+  await items.put(1.5, 2);
+  assert.equal(await storedText(kv, `c/${ID}`), "1");
 });
 
 test("An item whose serializer would round an integer is an error", async () => {

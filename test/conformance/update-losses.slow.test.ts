@@ -60,6 +60,85 @@ test("Each update refuses a function that changes its argument and returns nothi
   }
 });
 
+interface Cart {
+  list: object[];
+  n: number;
+  owner?: string | null;
+  home: object;
+}
+
+/** These take any result of the function. */
+const VALUE_UPDATES: readonly ((
+  kv: KvClient,
+  change: (cart: Cart) => unknown,
+) => Promise<unknown>)[] = [
+  (kv, change) => kv.updateJson<unknown>("c/k", (value) => change(value as Cart)),
+  (kv, change) => kv.collection<unknown>("c").update("k", (value) => change(value as Cart)),
+];
+
+test("An update refuses the result of a change in place, which is not the new value", async () => {
+  const text = '{"list":[{"a":1},{"a":2}],"n":0,"home":{}}';
+  const slips: readonly ((cart: Cart) => unknown)[] = [
+    (cart) => cart.list.push({}),
+    (cart) => cart.list.pop(),
+    (cart) => cart.list.reverse(),
+    (cart) => cart.list.splice(0, 1),
+    (cart) => cart.n++,
+    (cart) => delete Object(cart).n,
+    (cart) => (cart.owner = "ann"),
+    (cart) => (cart.owner = null),
+    async (cart) => Object.assign(cart.home, { city: "Rome" }),
+  ];
+  const meant: readonly (readonly [(cart: Cart) => unknown, string])[] = [
+    [(cart) => cart.list.length, "2"],
+    [(cart) => cart.home, "{}"],
+    [(cart) => cart.list.pop() && { list: cart.list }, '{"list":[{"a":1}]}'],
+    [(cart) => cart.list.pop() && null, "null"],
+  ];
+  for (const run of VALUE_UPDATES) {
+    const kv = openKv(":memory:");
+    await kv.put("c/k", text, { type: "json" });
+    for (const slip of slips)
+      await assert.rejects(run(kv, slip), { ...INVALID, message: /return the/u }, String(slip));
+    assert.equal(await storedText(kv), text);
+    for (const [change, expected] of meant) {
+      await kv.put("c/k", text, { type: "json" });
+      await run(kv, change);
+      assert.equal(await storedText(kv), expected);
+    }
+    await run(kv, () => [1, 2]);
+    await run(kv, (list) => Object(list).push(3) && Object(list).slice(-2));
+    assert.equal(await storedText(kv), "[2,3]");
+  }
+});
+
+test("An update of an absent key refuses a function that has no return", async () => {
+  const kv = openKv(":memory:");
+  const items = kv.collection<number[]>("c");
+  type Adder = (list?: number[]) => undefined;
+  const slips: readonly Adder[] = [
+    (list = []) => {
+      list.push(1);
+    },
+    (list) => {
+      const changed = list ?? [];
+      changed.push(1);
+    },
+  ];
+  for (const slip of slips) {
+    await assert.rejects(kv.updateJson("c/k", slip), { ...INVALID, message: /return the/u });
+    await assert.rejects(items.update("k", slip), { ...INVALID, message: /return the/u });
+  }
+  const skip = (list: number[] = []): number[] | undefined => {
+    if (list.length === 0) return;
+    return list;
+  };
+  for (const change of [skip, skip.bind(undefined), () => undefined])
+    await items.update("k", change);
+  await kv.updateJson<object>("c/k", (value = {}) => ("n" in value ? { n: 1 } : undefined));
+  assert.equal(await kv.get("c/k"), undefined);
+});
+
 test("A change in place is noticed in bytes, a Set and a Date, and a default is none", async () => {
   const kv = openKv(":memory:");
   await kv.put("bytes", new Uint8Array([1]));
@@ -127,11 +206,10 @@ test("Each update may replace a long number, and keep a double with 17 digits", 
 
 test("An update changes no untouched integer by a conversion to a bigint or from one", async () => {
   const kv = openKv(":memory:");
-  const items = kv.collection("c", z.object({ id: z.coerce.bigint(), n: z.int() }));
   const touch = () => kv.updateJson<Fields>("c/k", (value) => ({ ...value, n: 1 }));
   const store = (id: string) => kv.put("c/k", `{"id":${id},"n":0}`, { type: "json" });
   await store("1234569806920441000");
-  const coerced = items.update("k", (item) => ({ id: item?.id, n: 1 }));
+  const coerced = kv.updateJson("c/k", (value) => ({ id: BigInt(Object(value).id), n: 1 }));
   await assert.rejects(coerced, { ...INVALID, message: /would round 1234569806920441000/u });
   for (const id of ["1234569806920441000", "25000000000000000000000"]) {
     await store(id);
@@ -246,4 +324,64 @@ test("An update to another variant of a union drops the fields of the first one"
   await kv.putJson("c/k", { state: "open", due: 1, newer: 2 });
   await items.update("k", () => ({ state: "paid" as const }));
   assert.equal(await storedText(kv), '{"state":"paid","newer":2}');
+});
+
+test("An update is refused if it would store a schema's fallback for a value", async () => {
+  let count = 0;
+  const role = z.enum(["user", "admin"]).catch("user");
+  const cases: readonly (readonly [z.ZodType, unknown, RegExp])[] = [
+    [role, "owner", /stored a,/u],
+    [z.int().optional().catch(undefined), "many", /stored a,/u],
+    [z.int().catch(() => count++), "many", /stored a,/u],
+    [z.array(z.int()).catch([]), [1, "2"], /stored a,/u],
+    [z.object({ role }), { role: "owner" }, /stored a\.role,/u],
+    [z.array(z.object({ role })), [{ role: "admin" }, { role: "owner" }], /stored a\.1\.role,/u],
+  ];
+  for (const options of STORAGES) {
+    for (const [a, stored, message] of cases) {
+      const kv = openKv(":memory:");
+      const { revision } = await kv.collection("c", undefined, options).put("k", { a: stored });
+      const items = kv.collection("c", z.object({ a, n: z.int().optional() }), options);
+      const touch = items.update("k", (item) => ({ a: item?.a, n: 1 }));
+      await assert.rejects(touch, { ...INVALID, message });
+      assert.equal((await items.get("k"))?.revision, revision);
+    }
+  }
+  const kv = openKv(":memory:");
+  await kv.putJson("c/k", ["admin", "owner"]);
+  const shift = kv.collection("c", z.array(role)).update("k", (roles) => roles?.slice(1));
+  await assert.rejects(shift, INVALID);
+});
+
+test("An update may replace a value with a fallback, and store what a schema converts", async () => {
+  const kv = openKv(":memory:");
+  const schema = z.object({
+    role: z.enum(["user", "admin"]).catch("user"),
+    absent: z.int().catch(7),
+    view: z.object({ rows: z.int().default(9) }).catch({ rows: 9 }),
+    n: z.coerce.number().catch(0),
+    name: z.string().trim(),
+    text: z.coerce.string(),
+    on: z.coerce.boolean(),
+    off: z.coerce.boolean(),
+    tags: z.preprocess(
+      (tags) => Object(tags).split?.(",") ?? Object(tags).slice(),
+      z.array(z.string()),
+    ),
+  });
+  await kv.putJson("c/k", {
+    role: "x",
+    view: {},
+    n: "5",
+    name: " A",
+    text: 1,
+    on: 1,
+    off: 0,
+    tags: "a,b",
+  });
+  await kv.collection("c", schema).update("k", (item) => item && { ...item, role: "admin" });
+  assert.equal(
+    await storedText(kv),
+    '{"role":"admin","absent":7,"view":{"rows":9},"n":5,"name":"A","text":"1","on":true,"off":false,"tags":["a","b"]}',
+  );
 });
