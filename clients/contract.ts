@@ -26,6 +26,7 @@ export * from "./contract/collection-contract.ts";
 export * from "./contract/coordination-contract.ts";
 export { A_DURATION, durationMs, durationText } from "./contract/duration.ts";
 export type * from "./contract/findings.ts";
+export type * from "./contract/index-contract.ts";
 export type * from "./contract/insight-contract.ts";
 export type * from "./contract/member-contract.ts";
 export type * from "./contract/queue-contract.ts";
@@ -120,6 +121,14 @@ export const ERRORS = {
   WRONG_TYPE: { status: 409, retryable: false, outcome: "not_applied" },
   /** The key of a rate limit has a running window of another length. */
   OTHER_WINDOW: { status: 409, retryable: false, outcome: "not_applied" },
+  /** A unique index has the same values for another item. */
+  UNIQUE_VIOLATION: { status: 409, retryable: false, outcome: "not_applied" },
+  /** The name has another definition, or there would be too many indexes. */
+  INDEX_CONFLICT: { status: 409, retryable: false, outcome: "not_applied" },
+  /** The index is not whole yet. */
+  INDEX_BUILDING: { status: 409, retryable: true, outcome: "not_applied" },
+  INDEX_FAILED: { status: 409, retryable: false, outcome: "not_applied" },
+  NO_SUCH_INDEX: { status: 404, retryable: false, outcome: "not_applied" },
   NO_SUCH_LEASE: { status: 409, retryable: false, outcome: "not_applied" },
   /** The revision is no longer kept. */
   COMPACTED: { status: 410, retryable: false, outcome: "not_applied" },
@@ -153,6 +162,8 @@ export const ERRORS = {
   UNKNOWN_HOST: { status: 421, retryable: false, outcome: "not_applied" },
   /** A batch cannot have this call, or has no room for its answer. */
   SEND_ALONE: { status: 422, retryable: false, outcome: "not_applied" },
+  /** An index covers the key, and cannot take this write. */
+  NOT_INDEXABLE: { status: 422, retryable: false, outcome: "not_applied" },
   TOO_MANY_LISTS: { status: 429, retryable: true, outcome: "not_applied" },
   NO_ROOM: { status: 429, retryable: true, outcome: "not_applied" },
   /** The token has reached its limit at this node; `Retry-After` says how long to wait. */
@@ -187,6 +198,8 @@ const errorFields = {
   retryable: flag,
   /** The leader's address for clients, `host:port`, if this node knows it. */
   leader: optional(text),
+  /** The name of the index that has refused a write. */
+  index: optional(text),
 } as const;
 interface ErrorParts extends Infer<typeof errorFields> {}
 export const errorSchema: Schema<ErrorParts> = object(errorFields);

@@ -1,10 +1,2 @@
-/** Converts text to a string with one character for each of its bytes, the format of the store. */
-import type { ByteString } from "./index.ts";
-
-export function bytesOf(text: string): ByteString {
-  return Buffer.from(text).toString("latin1");
-}
-
-export function textOf(bytes: ByteString): string {
-  return Buffer.from(bytes, "latin1").toString();
-}
+/** An entry file beside index.ts, whose `textOf` converts a range of bytes instead. */
+export { bytesOf, textOf } from "./1-store/text/utf8.ts";

@@ -103,7 +103,7 @@ const HTTP_EXAMPLES: Examples = {
 };
 /** Other routes than those of GET write, and the routes of Redis use the table of commands. */
 const WITHOUT_KEYS =
-  /^\/(?!v1\/)|^\/v1\/(?:leases|locks|requests|tokens|roles|quotas|backups?$|cluster|members|journal|status|clients|events)/u;
+  /^\/(?!v1\/)|^\/v1\/(?:leases|locks|requests|tokens|roles|quotas|indexes|backups?$|cluster|members|journal|status|clients|events)/u;
 
 const DUE_RANGE = { key: btoa("due:"), range_end: btoa("due;") };
 const ETCD_EXAMPLES: Examples = {

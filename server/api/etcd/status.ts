@@ -3,7 +3,9 @@
  * them whether to call again, so each refusal of this store becomes the one of etcd that leads to
  * the right reaction.
  */
-import { budgetText, type Refused } from "../../kv/index.ts";
+
+import { budgetText, type Refused, violationText } from "../../kv/index.ts";
+import { textOf } from "../../kv/utf8.ts";
 import {
   isOverload,
   OVERLOAD_ADVICE,
@@ -262,6 +264,8 @@ export function statusOfWrite(outcome: Unapplied): Status {
   }
 }
 
+const INDEXED = invalid("raft-kv: an index covers this key");
+
 const FAILURES: Readonly<Record<Refused["reason"], Status>> = {
   "not-a-number": KEY_NOT_FOUND,
   overflow: KEY_NOT_FOUND,
@@ -293,11 +297,14 @@ const FAILURES: Readonly<Record<Refused["reason"], Status>> = {
   "other-window": KEY_NOT_FOUND,
   "not-a-window": KEY_NOT_FOUND,
   "range-cut": TOO_MANY_KEYS,
+  "unique-violation": INDEXED,
+  "not-indexable": INDEXED,
   "out-of-range": KEY_NOT_FOUND,
   "no-such-group": KEY_NOT_FOUND,
 };
 
 /** For a command that was refused when it was applied. */
-export function statusOfFailure({ reason, excess }: Refused): Status {
+export function statusOfFailure({ reason, excess, violation }: Refused): Status {
+  if (violation !== undefined) return invalid(`raft-kv: ${textOf(violationText(violation))}`);
   return excess === undefined ? FAILURES[reason] : invalid(`raft-kv: ${budgetText(excess)}`);
 }

@@ -20,7 +20,7 @@ import {
   scopesOfTransaction,
 } from "../3-execution/transaction/scopes.ts";
 
-/** How many keys and fields an entry removes from ranges and whole hashes. */
+/** How many keys and fields an entry removes from ranges and whole hashes; fewer with indexes. */
 const REMOVED_PER_ENTRY = 2_000;
 const REMOVED_PER_LONG_ENTRY = 50_000;
 /** A command may remove this many even in a full entry, so that each attempt makes progress. */
@@ -47,7 +47,10 @@ export class DueRemovals {
 
   /** Returns the number of removed keys and fields. */
   expire(scopes: readonly DueScope[]): number {
-    return this.#remove(scopes, false).count;
+    // A reader that still meets due keys sends the command again.
+    const { weightMax } = this.#state.executor.indexes;
+    const first = weightMax === 1 ? scopes : scopes.slice(0, REMOVED_PER_ENTRY / weightMax);
+    return this.#remove(first, false).count;
   }
 
   /** Returns a deferral if the command cannot be executed yet. */
@@ -114,7 +117,8 @@ export class DueRemovals {
   #remove(scopes: readonly DueScope[], isLong: boolean) {
     const { executor } = this.#state;
     const { moment } = executor;
-    const allowed = isLong ? REMOVED_PER_LONG_ENTRY : REMOVED_PER_ENTRY;
+    const most = isLong ? REMOVED_PER_LONG_ENTRY : REMOVED_PER_ENTRY;
+    const allowed = Math.ceil(most / executor.indexes.weightMax);
     const foundMax = Math.max(REMOVED_MIN, allowed - this.#removed);
     const ofShort = this.#examined < EXAMINED_PER_ENTRY ? EXAMINED_MAX : 0;
     const limits = { foundMax, examinedMax: isLong ? Infinity : ofShort };

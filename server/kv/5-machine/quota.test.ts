@@ -110,6 +110,7 @@ test("the state is full from a refusal until there is room for that command", ()
   const machine = {
     stateBytes: 9_500,
     growthOf: () => 600,
+    growthFactorOf: () => 1,
     mayGrowConsumerGroup: () => false,
     evictor,
   };

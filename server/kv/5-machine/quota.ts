@@ -21,7 +21,10 @@ const OVERDRAFT_PART = 1 / 4;
 /** The same for a write into a full cache that is larger than the room beside the cache. */
 const CACHE_OVERDRAFT_PART = 1 / 8;
 
-type Limited = Pick<KvStateMachine, "stateBytes" | "growthOf" | "mayGrowConsumerGroup" | "evictor">;
+type Limited = Pick<
+  KvStateMachine,
+  "stateBytes" | "growthOf" | "growthFactorOf" | "mayGrowConsumerGroup" | "evictor"
+>;
 
 export class StateQuota {
   readonly #machine: Limited;
@@ -62,8 +65,7 @@ export class StateQuota {
   /** Uncommitted commands count with their full size, because all of their data may be new. */
   admits(command: Uint8Array, bytesUnderWay: number): boolean {
     const room = this.#freeBytes - bytesUnderWay;
-    // In most cases the command need not even be decoded.
-    if (command.length + RECORD_BYTES_MARGIN <= room) return true;
+    if (this.#surelyFits(command, room)) return true;
     const growth = this.#machine.growthOf(command);
     if (growth > Math.max(0, room) && this.#roomBesideCache(command, growth) === undefined) {
       this.#lackedBytes = Math.min(growth, ALARM_PART_MAX * this.#bytesMax);
@@ -74,10 +76,15 @@ export class StateQuota {
     return !isFarBeyond || !this.#machine.mayGrowConsumerGroup(command);
   }
 
+  /** In most cases the command need not even be decoded. */
+  #surelyFits(command: Uint8Array, room: number): boolean {
+    return (command.length + RECORD_BYTES_MARGIN) * this.#machine.growthFactorOf(command) <= room;
+  }
+
   /** See `Quota` in server/replica/options.ts. */
   waitOf(command: Uint8Array, bytesUnderWay: number): "log" | "evictions" | undefined {
     const free = this.#freeBytes - bytesUnderWay;
-    if (command.length + RECORD_BYTES_MARGIN <= free) return undefined;
+    if (this.#surelyFits(command, free)) return undefined;
     const growth = this.#machine.growthOf(command);
     const room = growth > Math.max(0, free) ? this.#roomBesideCache(command, growth) : undefined;
     if (room === undefined || growth <= room - bytesUnderWay) return undefined;

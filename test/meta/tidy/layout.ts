@@ -62,6 +62,7 @@ function serverRules(): readonly (readonly [string, FolderRule])[] {
     "clients/contract/client-contract.ts",
     "clients/contract/element-deadline.ts",
     "clients/contract/findings.ts",
+    "clients/contract/index-contract.ts",
     "clients/contract/insight-contract.ts",
     "clients/contract/member-contract.ts",
     "clients/contract/queue-contract.ts",

@@ -62,7 +62,7 @@ rateLimitRoutes.addAccelerated(
     header: unconditionalHeaders("a rate limit has no condition"),
     body: { schema: documented, bytesMax: BODY_BYTES_MAX, parse: jsonText(documented).parse },
     answers: [json(schemas.rateVerdict, "The call is counted, or is not allowed.")],
-    errors: ["BAD_KEY", "BAD_JSON", "OTHER_WINDOW", "WRONG_TYPE", ...GUARDED],
+    errors: ["BAD_KEY", "BAD_JSON", "OTHER_WINDOW", "WRONG_TYPE", "NOT_INDEXABLE", ...GUARDED],
   },
   (call) => {
     const { request, gateway } = call;

@@ -12,6 +12,7 @@ export interface DocumentedAnswer {
 export const GROUPS = [
   "Keys",
   "Transactions",
+  "Indexes",
   "Watching",
   "Leases",
   "Locks",

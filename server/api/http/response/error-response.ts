@@ -10,7 +10,8 @@ import {
   REVISION_HEADER,
 } from "../../../../clients/contract.ts";
 import { unreachable } from "../../../../raft/index.ts";
-import { budgetText, type Refused } from "../../../kv/index.ts";
+import { budgetText, type Refused, violationText } from "../../../kv/index.ts";
+import { textOf } from "../../../kv/utf8.ts";
 import type { StartDoubt } from "../../../replica/index.ts";
 import {
   isOverload,
@@ -31,6 +32,8 @@ type WriteFailed = Exclude<WriteOutcome, { kind: "applied" }>;
 export interface ErrorExtras {
   /** The leader's address for clients, if this node knows it. */
   readonly leader?: string | undefined;
+  /** The index that has refused a write. */
+  readonly index?: string | undefined;
   readonly allow?: string | undefined;
   /** How the read was confirmed. */
   readonly used?: Used | undefined;
@@ -60,8 +63,8 @@ export function errorHeaders(code: ErrorCode, extras: ErrorExtras): Record<strin
 
 export function errorJson(code: ErrorCode, message: string, extras: ErrorExtras): string {
   const { outcome, retryable } = ERRORS[code];
-  const leader = extras.leader === undefined ? {} : { leader: extras.leader };
-  const error = JSON.stringify({ code, message, outcome, retryable, ...leader });
+  const { leader, index } = extras;
+  const error = JSON.stringify({ code, message, outcome, retryable, leader, index });
   return `{"error":${error}}`;
 }
 
@@ -350,13 +353,20 @@ const REFUSALS: Readonly<Record<Refused["reason"], readonly [ErrorCode, string]>
     "WRONG_TYPE",
     "The key of a rate limit has a collection, a value that is not an integer, or no ttl. Delete it, or use another key.",
   ],
+  "unique-violation": ["UNIQUE_VIOLATION", "A unique index has these values for another item."],
+  "not-indexable": ["NOT_INDEXABLE", "An index covers the key, and cannot take this write."],
   "out-of-range": ["NOT_FOUND", "The list has no item with this rank."],
   "no-such-group": ["NOT_FOUND", "The stream has no group with this name."],
 };
 
 /** Answers a command that could not be executed, and changed nothing. */
-export function commandRefusedResponse({ reason, excess }: Refused): PlainResponse {
+export function commandRefusedResponse({ reason, at, excess, violation }: Refused): PlainResponse {
   const [code, message] = REFUSALS[reason];
+  if (violation !== undefined) {
+    const subject = at === 0 ? "The write" : `Operation ${at + 1}`;
+    const text = `${subject} is refused: ${textOf(violationText(violation))}. Nothing changed.`;
+    return errorResponse(code, text, { index: textOf(violation.index) });
+  }
   if (excess !== undefined) return errorResponse(code, `Refused, because ${budgetText(excess)}.`);
   return errorResponse(code, `${message} Nothing changed.`);
 }

@@ -4,7 +4,7 @@
  * `ERR` is only for final refusals, since phpredis throws no exception for it.
  */
 
-import { budgetText, type Refused } from "../../../kv/index.ts";
+import { budgetText, type Refused, violationText } from "../../../kv/index.ts";
 import {
   isOverload,
   OVERLOAD_ADVICE,
@@ -92,6 +92,8 @@ const FAILURES: Readonly<Record<Refused["reason"], string>> = {
   "other-window": WRONG_TYPE,
   "not-a-window": WRONG_TYPE,
   "range-cut": "ERR the reply is too large",
+  "unique-violation": "ERR a unique index has this value; nothing was done",
+  "not-indexable": "ERR an index covers this key; nothing was done",
   "no-such-group": "NOGROUP No such consumer group",
   "out-of-range": "ERR index out of range",
   compacted: "ERR that revision is no longer kept",
@@ -100,6 +102,7 @@ const FAILURES: Readonly<Record<Refused["reason"], string>> = {
   "over-quota": "OOM command not allowed: a quota is reached",
 };
 
-export function failureText({ reason, excess }: Refused): string {
+export function failureText({ reason, excess, violation }: Refused): string {
+  if (violation !== undefined) return `ERR ${violationText(violation)}; nothing was done`;
   return excess === undefined ? FAILURES[reason] : `ERR ${budgetText(excess)}`;
 }

@@ -7,6 +7,7 @@
  * - Changes are those of database 0 unless another one is asked for, so a watch sees only one
  *   database.
  * - Large values are cut into pieces here, and dropped ones are hidden, for all stores alike.
+ * - Indexes learn of each put and removal here, but not of the records that a snapshot loads.
  */
 
 import { type ByteRange, isWholeDatabase, rangeIn } from "../bytes/byte-range.ts";
@@ -30,6 +31,7 @@ import type {
   Removal,
   ReplacedSizes,
   StoredRecord,
+  ValueIndexes,
   VisitChange,
   VisitHeldChange,
   Written,
@@ -46,6 +48,7 @@ export class DatabaseStore extends DatabaseView<LoadedStore> implements LoadedSt
   hasPieces = false;
   entryData: Uint8Array | undefined;
   droppedRevision = 0;
+  indexes: ValueIndexes | undefined;
   readonly #source: OtherStores;
   readonly #others: LoadedStore[] = [];
   /** For each held view, the revision after which replaced values are still readable in it. */
@@ -126,6 +129,7 @@ export class DatabaseStore extends DatabaseView<LoadedStore> implements LoadedSt
   }
 
   put(key: ByteRange, given: ByteRange, written: Written): StoredRecord {
+    if (written.isTouch !== true) this.indexes?.beforePut(key, given, written.type);
     const isCut = this.hasPieces && given.to - given.from > LARGE_VALUE_BYTES;
     const value = isCut ? inPieces(given, this.entryData) : given;
     const { database } = key;
@@ -135,6 +139,7 @@ export class DatabaseStore extends DatabaseView<LoadedStore> implements LoadedSt
   }
 
   remove(key: ByteRange, revision: number, by?: Removal): void {
+    this.indexes?.beforeRemove(key);
     this.advance(revision);
     this.storeOf(key.database ?? 0).remove(rangeIn(0, key), revision, by);
   }

@@ -2,19 +2,20 @@
 
 import { type ByteRange, copyRange, lengthOf, RangePool, rangeIn } from "../bytes/byte-range.ts";
 import { weightOfKey } from "./key-length.ts";
-import type { KeyRange, RecordStore } from "./record-store.ts";
+import type { KeyRange, RecordStore, ValueIndexes } from "./record-store.ts";
 
 /**
  * A separate pool: in the shared one, each copy would keep the garbage of the scan around it alive.
  */
 const copies = new RangePool();
 
-/** `limit` counts keys, and `weightMax` their weights. */
+/** `limit` counts keys, and `weightMax` their weights, to which `indexes` add. */
 export function keysToRemove(
   store: Pick<RecordStore, "scan" | "expectRemoved">,
   range: KeyRange,
   limit: number,
   weightMax: number,
+  indexes?: ValueIndexes,
 ): { readonly keys: readonly ByteRange[]; readonly isMore: boolean } {
   const keys: ByteRange[] = [];
   let isMore = false;
@@ -27,7 +28,7 @@ export function keysToRemove(
     copyRange(key, copy.bytes, copy.from);
     keys.push(rangeIn(key.database ?? 0, copy));
     nameBytes += lengthOf(key);
-    weight += weightOfKey(key);
+    weight += weightOfKey(key) + (indexes?.elementsOf(key) ?? 0);
     store.expectRemoved?.(nameBytes);
     return true;
   });

@@ -22,6 +22,7 @@ import { databaseOf, keyIn, nameOf } from "../../1-store/records/database.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import type { Range } from "../command/operation.ts";
 import { DESCRIPTION, ELEMENTS } from "./element-result.ts";
+import { INDEX_VIOLATION } from "./index-violation.ts";
 import { NESTED_DONE } from "./nested-result.ts";
 import type {
   AnsweredRecord,
@@ -125,19 +126,30 @@ const REASON = choice(
   "other-window",
   "not-a-window",
   "meets-collection",
+  "unique-violation",
+  "not-indexable",
 );
 const LIMIT = choice("elements", "bytes", "examined", "reply", "memory");
 
+const VIOLATION = optional(INDEX_VIOLATION);
+
+function isOfIndex(reason: Refused["reason"]): boolean {
+  return reason === "unique-violation" || reason === "not-indexable";
+}
+
 const REFUSED: PortableFormat<Refused> = {
-  write(writer, { reason, at, excess }) {
+  write(writer, { reason, at, excess, violation }) {
     REASON.write(writer, reason);
     writer.uint(at);
+    if (isOfIndex(reason)) VIOLATION.write(writer, violation);
     if (excess === undefined) return;
     LIMIT.write(writer, excess.limit);
     writer.uint(excess.most);
   },
   read(reader) {
     const refused = { kind: "refused", reason: REASON.read(reader), at: reader.uint() } as const;
+    const violation = isOfIndex(refused.reason) ? VIOLATION.read(reader) : undefined;
+    if (violation !== undefined) return { ...refused, violation };
     if (refused.reason !== "over-budget") return refused;
     return { ...refused, excess: { limit: LIMIT.read(reader), most: reader.uint() } };
   },

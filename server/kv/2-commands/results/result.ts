@@ -4,6 +4,7 @@ import type { ByteString, KvRecord } from "../../1-store/records/record.ts";
 import type { KeyedRecord } from "../../1-store/records/record-store.ts";
 import type { ElementOf } from "../command/collection-operation.ts";
 import type { Keys } from "../command/nested-transaction.ts";
+import type { IndexViolation } from "./index-violation.ts";
 import type { NestedDone } from "./nested-result.ts";
 
 /**
@@ -175,6 +176,7 @@ export type Element = ElementOf<ByteString>;
  * - `out-of-range`: the list has no item with this rank.
  * - `no-such-group`: the stream has no group with this name.
  * - `claim-lost`: the job of a receipt is gone, was released, or belongs to another claim.
+ * - `unique-violation`, `not-indexable`: an index refuses the write.
  * - `no-token`: the author has no token any more, or needs one now.
  */
 export interface Refused {
@@ -205,11 +207,15 @@ export interface Refused {
     | "range-cut"
     | "other-window"
     | "not-a-window"
+    | "unique-violation"
+    | "not-indexable"
     | "wrong-type";
   /** The position of the operation or condition, from 0. */
   readonly at: number;
   /** For `over-budget`: the limit that the command exceeds. */
   readonly excess?: Excess | undefined;
+  /** For the refusal of an index, unless only the numbers of the result are remembered. */
+  readonly violation?: IndexViolation;
 }
 
 /** The limit that a command exceeds (3-execution/limits/budget.ts). */

@@ -44,9 +44,10 @@ export class Lessor {
     this.#endings = endings;
   }
 
-  /** Whether deleting the keys of a lease is long work. */
+  /** Whether deleting the keys of a lease is long work. Each key may have every index. */
   isLarge(lease: Int64): boolean {
-    return this.#endings.weightOf(lease) > LARGE_LEASE_KEYS;
+    const weightOfKey = this.#records.indexes?.weightMax ?? 1;
+    return this.#endings.weightOf(lease) * weightOfKey > LARGE_LEASE_KEYS;
   }
 
   /** Whether the lease that ends first is large, and ends by this time. */

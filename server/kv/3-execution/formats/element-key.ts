@@ -7,6 +7,7 @@
  *     1 | id 10 | 2 | score 8 | name  the order of a sorted set, or of the deadlines in a hash
  *     1 | id 10 | 3 or 4 | …          the groups of a stream, and their work (stream-key.ts)
  *     1 | id 10 | 5 | name            the deadline of a field of a hash
+ *     1 | id 10 | 6 or 7 | …          the entries of an index, and its build (../indexes/)
  *     2 | offset 4                    a part of a long command (5-machine/staging.ts)
  *
  * An id is the revision that created the collection, and its number among the collections of that
@@ -46,11 +47,14 @@ const ID_BYTES = 10;
 /** The length of the prefix that all keys of one collection share. */
 export const COLLECTION_PREFIX_BYTES = 1 + ID_BYTES;
 const ORDER_AT = COLLECTION_PREFIX_BYTES;
-const SCORE_AT = ORDER_AT + 1;
+/** The length of a key up to and with its order. */
+export const ELEMENT_KEY_BYTES = ORDER_AT + 1;
+const SCORE_AT = ELEMENT_KEY_BYTES;
 const SCORE_BYTES = 8;
 const GROUP_NUMBER_BYTES = 4;
 export const NAME_BYTES_MAX = 900;
-const ORDERS = { name: 1, score: 2, group: 3, work: 4, deadline: 5 } as const;
+const ORDERS = { name: 1, score: 2, group: 3, work: 4, deadline: 5, entry: 6, build: 7 } as const;
+/** Behind the orders that collections have. */
 const BEHIND_ORDERS = 6;
 
 export function isLongName({ from, to }: ByteRange): boolean {

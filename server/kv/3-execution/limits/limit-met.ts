@@ -1,4 +1,4 @@
-/** Distinguishes a step that a limit or a quota stopped from one that would fail in Redis, too. */
+/** Distinguishes a step that a limit, quota or index stopped from one that would fail in Redis. */
 
 import type { Bytes } from "../../1-store/bytes/byte-range.ts";
 import type { Block, Operation, Step } from "../../2-commands/command/operation.ts";
@@ -16,6 +16,7 @@ const LIMITS: ReadonlySet<Reason> = new Set([
   "too-many-keys",
   "no-room",
   "over-quota",
+  "not-indexable",
 ]);
 
 /** Returns why the step was refused, was done in part, or could not show all that it read. */

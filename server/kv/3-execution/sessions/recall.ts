@@ -40,7 +40,7 @@ function isClaim(command: ExecutableCommand): boolean {
 
 /** Numbers describe a plain write completely: the records are in the store, or deleted. */
 function rememberAll(result: WriteResult, { author }: ExecutableCommand): Remembered {
-  const isPlain = !HAVE_RECORDS.has(result.kind);
+  const isPlain = !HAVE_RECORDS.has(result.kind) && !("violation" in result);
   const whole = isPlain ? undefined : encodeWhole(result)?.toString("latin1");
   return { result: toNumbers(result), whole, author };
 }

@@ -26,6 +26,9 @@ export function withoutRecords(result: WriteResult): WriteResult {
   if (result.kind === "condition-failed") {
     return { ...result, current: result.current === undefined ? undefined : "omitted" };
   }
+  if (result.kind === "refused" && result.violation !== undefined) {
+    return { kind: "refused", reason: result.reason, at: result.at };
+  }
   if (result.kind === "transaction") return { ...result, results: "omitted" };
   if (result.kind === "record") return result.record === undefined ? result : OMITTED_RECORD;
   if (HAVE_OTHERS.has(result.kind)) return OMITTED_RECORD;

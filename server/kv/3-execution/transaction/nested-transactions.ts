@@ -39,8 +39,8 @@ import type {
 import { SortedPuts } from "../../2-commands/command/sorted-puts.ts";
 import type { NestedDone, NestedResult } from "../../2-commands/results/nested-result.ts";
 import type { Refused } from "../../2-commands/results/result.ts";
-import type { KeyStores } from "../collections/collections.ts";
 import { WholeKeys } from "../collections/whole-keys.ts";
+import { type IndexedKeys, refusalOfEdit } from "../indexes/refusal.ts";
 import type { Leases } from "../limits/coordination-limits.ts";
 import type { CommandLimits } from "../limits/limits.ts";
 import type { Moment } from "../limits/moment.ts";
@@ -50,7 +50,7 @@ import type { Usage } from "../system/usage.ts";
 import { isOrdered } from "../values/compare.ts";
 
 type Plain = Exclude<NestedOperation, { readonly kind: "transaction" }>;
-type Store = KeyStores & { readonly features: Features };
+type Store = IndexedKeys & { readonly features: Features };
 type Reason = Refused["reason"];
 
 /** A transaction after its conditions were checked. */
@@ -168,6 +168,10 @@ export class NestedTransactions {
 
   #refusalOf(operations: readonly Plain[], left: Left): Refused | undefined {
     const puts = operations.filter((operation) => operation.kind === "put");
+    for (const { key, value } of this.#records.indexes === undefined ? [] : puts) {
+      const refusal = value && refusalOfEdit(this.#keys.indexes, key);
+      if (refusal !== undefined) return refusal;
+    }
     const written = new SortedPuts(puts, ({ value }) =>
       value === undefined ? 0 : lengthOf(value),
     );
@@ -229,14 +233,17 @@ export class NestedTransactions {
         keeps(length);
         break;
       }
-      case "delete":
-        this.#count(
-          this.#records,
-          operation.keys,
-          operation.wantPrevious ? "records" : "count",
-          left,
-        );
+      case "delete": {
+        const { keys, wantPrevious } = operation;
+        this.#count(this.#records, keys, wantPrevious ? "records" : "count", left);
+        const { indexes } = this.#records;
+        if (indexes === undefined) break;
+        visit(this.#records, keys, ({ key }) => {
+          left.keys -= indexes.elementsOf(key);
+          return left.keys >= 0;
+        });
         break;
+      }
       case "read": {
         const isNewest = operation.revision === 0;
         const view = isNewest ? this.#records : this.#records.at(operation.revision);

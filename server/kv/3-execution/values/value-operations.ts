@@ -48,6 +48,7 @@ import {
   type Expiry,
   type GetOperation,
   isOver,
+  NO_LIMIT,
   type PutOperation,
   type RangeOperation,
   type RateLimitOperation,
@@ -200,7 +201,10 @@ export class ValueOperations {
   deleteRange(operation: DeleteRangeOperation<ByteRange>, revision: number): OperationResult {
     const { keysMax } = this.#left.limits;
     const limit = Math.min(operation.limit, keysMax);
-    let { keys, isMore } = keysToRemove(this.#records, operation, limit, keysMax);
+    // Indexes shorten only a deletion whose caller repeats it. Any other gets a long entry.
+    const isRepeated = !this.#left.isWhole && operation.limit !== NO_LIMIT;
+    const indexes = isRepeated ? this.#records.indexes : undefined;
+    let { keys, isMore } = keysToRemove(this.#records, operation, limit, keysMax, indexes);
     for (const key of keys) this.#remove(key, revision);
     let deleted = keys.length;
     if (operation.withCollections === true && !isMore) {

@@ -30,6 +30,7 @@ import {
   type RecordStore,
   type RecordView,
   type StoredRecord,
+  type ValueIndexes,
   type Visit,
   type Written,
 } from "../../1-store/records/record-store.ts";
@@ -73,6 +74,7 @@ export class DraftStore implements LoadedStore {
   readonly revision: number;
   readonly compactedRevision: number;
   readonly hasPieces: boolean;
+  readonly indexes: ValueIndexes | undefined;
   readonly memoryBytes = 0;
   readonly historyBytes = 0;
   size: number;
@@ -116,6 +118,7 @@ export class DraftStore implements LoadedStore {
     this.meter = meter;
     this.#count = count;
     this.#base = base;
+    this.indexes = base.indexes;
     this.#now = now;
     this.revision = base.revision;
     this.compactedRevision = base.compactedRevision;
@@ -221,6 +224,7 @@ export class DraftStore implements LoadedStore {
 
   remove(key: ByteRange): void {
     this.meterChange(key, undefined);
+    if (this.indexes !== undefined) this.meter.indexChanged(this.indexes.elementsOf(key));
     const change = this.#open(key);
     this.#change(key, change, this.#before(key, change), undefined);
   }

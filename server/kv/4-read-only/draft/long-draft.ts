@@ -75,7 +75,7 @@ export class LongDraft extends Draft {
   }
 
   #openStep(key: ByteString, operation: Operation<Bytes>, bytes: number): boolean {
-    if (bytes > UNREFUSABLE_BYTES_MAX || this.isUnderQuota(key)) return false;
+    if (bytes > UNREFUSABLE_BYTES_MAX || this.isConstrained(key)) return false;
     const isUncertain = kindPerhapsChangedBy(operation) !== undefined;
     if (isUncertain && this.#uncertainSteps === UNCERTAIN_STEPS_MAX) return false;
     const kindOf = isUncertain ? kindPerhapsChangedBy : kindChangedBy;

@@ -1,6 +1,6 @@
 /**
  * Recognizes the writes that can be postponed (postponed-steps.ts). If such a write is small and no
- * quota covers it, its key alone shows that it will not be refused, and its work is known.
+ * quota or index covers it, its key alone shows that it will not be refused, and its work is known.
  */
 
 import { type Bytes, pooledRangeOf } from "../../1-store/bytes/byte-range.ts";

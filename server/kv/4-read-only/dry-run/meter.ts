@@ -151,6 +151,14 @@ export class Meter {
     }
   }
 
+  /** Counts the elements that indexes keep for a removed key. An overlay does not change them. */
+  indexChanged(count: number): void {
+    for (let left = count; left > 0; left -= 1) {
+      this.#elements += 1;
+      this.#changed(this.#elements, 0);
+    }
+  }
+
   /** Adds to the memory that the changes need. */
   hold(bytes: number): void {
     this.#heldBytes += bytes;

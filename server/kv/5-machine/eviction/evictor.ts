@@ -8,7 +8,7 @@ import { type ByteRange, textOf } from "../../1-store/bytes/byte-range.ts";
 import { asBuffer } from "../../1-store/bytes/bytes.ts";
 import { weightOfKey } from "../../1-store/records/key-length.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
-import type { StoredRecord } from "../../1-store/records/record-store.ts";
+import type { StoredRecord, ValueIndexes } from "../../1-store/records/record-store.ts";
 import { type Command, decodeCommand } from "../../2-commands/command/command-decoder.ts";
 import type { Victim } from "../../2-commands/command/eviction.ts";
 import { encodeEviction } from "../../2-commands/command/wide-command.ts";
@@ -29,7 +29,7 @@ import { type Search, Victims } from "./victims.ts";
 
 /** By this part of its limits a quota may be exceeded before writes wait. */
 export const EXCESS_PART_MAX = 1 / 20;
-/** The limits for one command. A long key counts as several. */
+/** The limits for one command. A long or an indexed key counts as several. */
 const VICTIMS_MAX = 500;
 const EXAMINED_MAX = 4_096;
 
@@ -113,9 +113,11 @@ class Collector implements Search {
   keysLeft = EXAMINED_MAX;
   isDone = false;
   readonly #backlog: Backlog;
+  readonly #indexes: ValueIndexes | undefined;
   #weight = 0;
 
-  constructor(backlog: Backlog) {
+  constructor(backlog: Backlog, indexes: ValueIndexes | undefined) {
+    this.#indexes = indexes;
     this.#backlog = backlog;
   }
 
@@ -123,7 +125,7 @@ class Collector implements Search {
     const key = textOf(record.key);
     if (!this.#backlog.name(key, bytesIn(record, role))) return false;
     this.victims.push({ key, revision: record.revision });
-    this.#weight += weightOfKey(record.key);
+    this.#weight += weightOfKey(record.key) + (this.#indexes?.elementsOf(record.key) ?? 0);
     this.isDone = this.#weight >= VICTIMS_MAX || !this.#backlog.isDue;
     return true;
   }
@@ -213,7 +215,7 @@ export class Evictor {
     }
     // The quotas take turns.
     this.#backlogs = [...backlogs.filter((other) => other !== backlog), backlog];
-    const collector = new Collector(backlog);
+    const collector = new Collector(backlog, executor.records.indexes);
     this.noteReads(this.takeReads());
     const uses = this.#fittedUses();
     backlog.victims ??= new Victims(backlog.quota, uses, executor.revision);

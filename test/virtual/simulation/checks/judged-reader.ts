@@ -60,6 +60,14 @@ export class JudgedReader implements KvReader {
     return this.#reader.quotas;
   }
 
+  get indexes(): KvReader["indexes"] {
+    return this.#reader.indexes;
+  }
+
+  indexPage(...asked: Parameters<KvReader["indexPage"]>): ReturnType<KvReader["indexPage"]> {
+    return this.#reader.indexPage(...asked);
+  }
+
   get evicts(): boolean {
     return this.#reader.evicts;
   }
