@@ -1,7 +1,7 @@
 /**
- * What the entries of feature level 14 do: rate limits, queues, and the failed conditions that
- * sessions and Idempotency-Keys remember. Until the level is released, a changed digest needs a new
- * number in storage/encoding/provisional-level.ts. Afterwards none may change
+ * What the entries of feature level 14 do: rate limits, queues, indexes, and the failed conditions
+ * that sessions and Idempotency-Keys remember. Until the level is released, a changed digest needs
+ * a new number in storage/encoding/provisional-level.ts. Afterwards none may change
  * (level-8-meaning.test.ts).
  */
 import assert from "node:assert/strict";
@@ -9,7 +9,15 @@ import { test } from "node:test";
 import { FieldWriter } from "../1-store/bytes/bytes.ts";
 import { writeResult } from "../2-commands/results/result-codec.ts";
 import { LaneDraws } from "../3-execution/queues/testing/lane-draws.ts";
-import { type Compare, encodeTransaction, type KvResult, keyIn, type Operation } from "../index.ts";
+import {
+  type Compare,
+  encodeOperation,
+  encodeTransaction,
+  type KvResult,
+  keyIn,
+  type Operation,
+} from "../index.ts";
+import { BY_MAIL, BY_TEAM, declaring, putOfItem } from "../testing/indexed-log.ts";
 import { LEVEL_13, LEVEL_14 } from "../testing/levels.ts";
 import { PUT, RecordedLog, STORES } from "../testing/recorded-log.ts";
 import { Samples } from "../testing/samples.ts";
@@ -78,7 +86,44 @@ function transact(log: RecordedLog, s: Samples): void {
   }
 }
 
+function drawOnIndexes(s: Samples): Uint8Array {
+  const drawPut = (key: string): Operation<string> => {
+    const email = s.of<unknown[]>(s.below(40), `é\0${s.below(9)}`, -0.5, true, null, [], undefined);
+    const expiry = s.below(5) === 0 ? ({ kind: "ttl", ttlMs: 30 } as const) : PUT.expiry;
+    return { ...putOfItem(key, { email, team: s.of("a", undefined), age: s.below(3) }), expiry };
+  };
+  const key = `users/${s.below(30)}`;
+  const requestKey = { name: `${s.uint()}`, source: 1, keepMs: 50 };
+  switch (s.below(16)) {
+    case 0:
+      return declaring(s.of("mail", "team"), s.of(BY_MAIL, BY_MAIL, BY_TEAM, undefined));
+    case 1:
+      return encodeOperation({ kind: "delete-range", start: key, end: "v", limit: 9 }, {});
+    case 2:
+      return encodeOperation({ kind: "append", key, value: " " }, {});
+    case 3: {
+      const whenMet = [drawPut(key), drawPut(`${key}+`)];
+      return encodeTransaction({ compares: [], whenMet, otherwise: [] }, { requestKey });
+    }
+    default:
+      return encodeOperation(s.below(3) === 0 ? { ...DELETE, key } : drawPut(key), {});
+  }
+}
+
 for (const [store, openStore] of Object.entries(STORES)) {
+  test(`Indexes keep their results and states at level 14 (${store}, seed 4)`, () => {
+    const log = new RecordedLog(openStore, LEVEL_14);
+    const s = new Samples(4);
+    for (let step = 0; step < 600; step += 1) {
+      if (step === 0) log.apply(declaring("first", { ...BY_MAIL, optional: true }));
+      if (step === 400) log.apply(declaring("first", undefined));
+      log.apply(drawOnIndexes(s));
+      log.wait(s.of(0, 1, 5));
+    }
+    log.assertSeen(/"duplicate"/u, /"not-json"/u, /"not-a-scalar"/u, /"missing"/u, /"put"/u);
+    assert.deepEqual(log.digests(), { results: "55f4139a2a225fbe", states: "7a449f28d334bea3" });
+  });
+
   test(`Rate limits keep their results and states at level 14 (${store}, seed 1)`, () => {
     const log = new RecordedLog(openStore, LEVEL_13);
     log.raiseLevel(LEVEL_14);
@@ -151,6 +196,13 @@ test("The new results keep their format of level 14", () => {
     { kind: "refused", reason: "other-window", at: 0 },
     { kind: "refused", reason: "not-a-window", at: 0 },
     { kind: "transaction", succeeded: false, revision: 5, results: [], failed },
+    { kind: "refused", reason: "not-indexable", at: 0 },
+    {
+      kind: "refused",
+      reason: "unique-violation",
+      at: 1,
+      violation: { index: "i", problem: "duplicate", fields: ["f"] },
+    },
   ];
   const writer = new FieldWriter(256);
   const bytes = results.map((result) => {
@@ -162,5 +214,7 @@ test("The new results keep their format of level 14", () => {
     "0c170000000000000000",
     "0c180000000000000000",
     "0b0205000000000000000000000000000000020000000000000001000000000000000200000000000000010300000000000000010000006b04000000000000000000000000000000000000000000000000010000006100",
+    "0c1b000000000000000000",
+    "0c1a01000000000000000101000000690001000000000000000100000066",
   ]);
 });
