@@ -11,17 +11,20 @@ import type { MachineCall } from "./call.ts";
 
 export const KEPT_MS = 600_000;
 
+/** `loss` says what the JSON lacks of a result. It is apart, since all releases hash the JSON. */
+export type Answer = readonly [json: string, loss?: string];
+
 export interface SavedCaller {
   readonly caller: number;
   readonly usedAt: number;
   readonly lowestUnanswered: number;
-  readonly answers: readonly (readonly [sequence: number, answer: string])[];
+  readonly answers: readonly (readonly [sequence: number, ...answer: Answer])[];
 }
 
 interface Caller {
   usedAt: number;
   lowestUnanswered: number;
-  readonly answers: Map<number, string>;
+  readonly answers: Map<number, Answer>;
 }
 
 export class Answers {
@@ -29,7 +32,7 @@ export class Answers {
   readonly #callers = new Map<number, Caller>();
 
   /** Calls `carryOut` unless the call was executed before, or may have been. */
-  once(call: MachineCall, time: number, late: string, carryOut: () => string): string {
+  once(call: MachineCall, time: number, late: Answer, carryOut: () => Answer): Answer {
     this.#forget(time);
     const { caller: id, sequence, lowestUnanswered } = call;
     const caller = this.#callers.get(id) ?? newCaller();
@@ -50,14 +53,16 @@ export class Answers {
 
   save(): readonly SavedCaller[] {
     return [...this.#callers].map(([caller, { answers, ...numbers }]) => {
-      return { caller, ...numbers, answers: [...answers] };
+      const saved = [...answers].map(([sequence, answer]) => [sequence, ...answer] as const);
+      return { caller, ...numbers, answers: saved };
     });
   }
 
   load(saved: readonly SavedCaller[]): void {
     this.#callers.clear();
     for (const { caller, answers, ...numbers } of saved) {
-      this.#callers.set(caller, { ...numbers, answers: new Map(answers) });
+      const pairs = answers.map(([sequence, ...answer]) => [sequence, answer] as const);
+      this.#callers.set(caller, { ...numbers, answers: new Map(pairs) });
     }
   }
 

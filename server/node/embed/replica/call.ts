@@ -49,6 +49,6 @@ export function decodeCall(command: Uint8Array): MachineCall | undefined {
 
 /** The answer to a call, as JSON. `late`: an old copy that was not executed. */
 export type MachineAnswer =
-  | { readonly kind: "done"; readonly result: unknown }
+  | { readonly kind: "done"; readonly result: unknown; readonly loss?: string }
   | { readonly kind: "thrown"; readonly message: string }
   | { readonly kind: "late" };

@@ -46,6 +46,8 @@ export class Caller {
       const answer = await this.#ask({ sequence, json, timeoutMs });
       if (answer.kind === "thrown") throw new MachineError(answer.message);
       if (answer.kind === "late") throw new ReplicaError("no answer for minutes", "unknown");
+      if (answer.loss !== undefined)
+        throw new MachineError(`the command was applied, but ${answer.loss}`);
       return answer.result;
     } finally {
       this.#underWay.delete(sequence);

@@ -49,6 +49,20 @@ test("A command that JSON cannot hold is refused, and not applied", async (conte
   assert.equal(await replica.call({ part: undefined }), 1);
 });
 
+test("A result that JSON cannot hold rejects its call, which says that it was applied", async (context) => {
+  const results = [...LOSSY.map((part) => ({ part })), undefined, { part: undefined }];
+  let count = 0;
+  const replica = starter(context)({
+    apply: () => results[count++],
+    save: () => count,
+    load: () => {},
+  });
+  const told = { name: "MachineError", message: /was applied.*part: JSON cannot hold/u };
+  for (const _ of LOSSY) await assert.rejects(replica.call(0), told);
+  assert.deepEqual([await replica.call(0), await replica.call(0)], [null, {}]);
+  assert.equal(count, results.length);
+});
+
 test("A state that gets a Map later causes a warning, and the log keeps each call", async (context) => {
   const warnings: object[] = [];
   const start = starter(context, (fields) => warnings.push(fields));

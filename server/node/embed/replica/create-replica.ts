@@ -45,8 +45,8 @@ export interface ReplicaStatus {
 export interface Replica<Command, Result> {
   /**
    * Applies the command on every member, and returns its answer. Works on any member. Rejects with
-   * a MachineError if the machine threw, and with a ReplicaError if there was no answer in time (10
-   * seconds by default).
+   * a MachineError if the machine threw or returned no JSON, and with a ReplicaError if there was
+   * no answer in time (10 seconds by default).
    */
   call(command: Command, options?: { readonly timeoutMs?: number }): Promise<Result>;
   /**

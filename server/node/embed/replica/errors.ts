@@ -12,7 +12,7 @@ export class ReplicaError extends Error {
   }
 }
 
-/** The state machine has thrown an error. */
+/** The state machine has thrown an error, or returned what JSON cannot hold. */
 export class MachineError extends Error {
   override readonly name = "MachineError";
 }

@@ -17,6 +17,8 @@ const CALL: MachineCall = {
 class Counter {
   readonly machine: HostedMachine;
   count = 0;
+  /** The result of a call that adds nothing. */
+  idle: unknown;
   #index = 0;
 
   constructor() {
@@ -25,7 +27,7 @@ class Counter {
         const { by } = command as { by: number };
         if (by < 0) throw new RangeError("it only goes up");
         this.count += by;
-        return this.count;
+        return by === 0 ? this.idle : this.count;
       },
       save: () => this.count,
       load: (count: number) => {
@@ -110,4 +112,17 @@ test("members with the same answers have the same hash, a restored one too, and 
   one.apply(1_001, next);
   other.apply(1_001, next);
   assert.notDeepEqual(one.machine.hash, other.machine.hash);
+});
+
+test("a result that JSON changes is reported again after a snapshot, and has its old hash", () => {
+  const call = { ...CALL, json: '{"by":0}' };
+  const lossy = Object.assign(new Counter(), { idle: new Set([1]) });
+  const plain = Object.assign(new Counter(), { idle: {} });
+  const answers = lossy.apply(1_000, call);
+  plain.apply(1_000, call);
+  assert.match(Object(answers[0]).loss, /JSON cannot hold/u);
+  const copy = lossy.copy();
+  assert.deepEqual(copy.apply(1_001, call), answers);
+  plain.apply(1_001, call);
+  assert.deepEqual(copy.machine.hash, plain.machine.hash);
 });

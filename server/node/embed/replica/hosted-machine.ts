@@ -17,7 +17,7 @@ import {
 import { StateGivenUpError } from "../../../../storage/index.ts";
 import { checkFeatureLevel, FEATURE_LEVEL_MAX, type KvResult } from "../../../kv/index.ts";
 import type { ReplicatedMachine } from "../../../replica/index.ts";
-import { Answers, type SavedCaller } from "./answers.ts";
+import { type Answer, Answers, type SavedCaller } from "./answers.ts";
 import { decodeCall, type MachineAnswer, type MachineCall } from "./call.ts";
 import { exactJson } from "./exact-json.ts";
 import type { Machine } from "./machine.ts";
@@ -72,13 +72,14 @@ export class HostedMachine implements ReplicatedMachine<KvResult> {
       if (entry.type !== "command") continue;
       forEachCommand(entry.data, (command, ordinal) => {
         const call = decodeCall(command);
-        const json =
+        const [json, loss]: Answer =
           call === undefined
-            ? MALFORMED
-            : this.#answers.once(call, entry.time, LATE, () => this.#carryOut(call, entry));
+            ? [MALFORMED]
+            : this.#answers.once(call, entry.time, [LATE], () => this.#carryOut(call, entry));
         const [a, b] = this.#hash;
         this.#hash = [crc32(json, a), crc32(json, b)];
-        answer(entry, ordinal, toResult(json));
+        const told = loss === undefined ? json : JSON.stringify({ ...JSON.parse(json), loss });
+        answer(entry, ordinal, toResult(told));
       });
     }
   }
@@ -131,20 +132,29 @@ export class HostedMachine implements ReplicatedMachine<KvResult> {
     this.#machine.load(state as never);
   }
 
-  #carryOut({ json }: MachineCall, { time, index }: Entry): string {
+  #carryOut({ json }: MachineCall, { time, index }: Entry): Answer {
     this.#revision += 1;
     try {
       const result = this.#machine.apply(JSON.parse(json), { time, index }) ?? null;
-      return JSON.stringify({ kind: "done", result } satisfies MachineAnswer);
+      return answerWith(result);
     } catch (error) {
       const message = error instanceof Error ? error.message : String(error);
-      return JSON.stringify({ kind: "thrown", message } satisfies MachineAnswer);
+      return [JSON.stringify({ kind: "thrown", message } satisfies MachineAnswer)];
     }
   }
 
   #raiseFeatureLevel(level: number): void {
     checkFeatureLevel(level, FEATURE_LEVEL_MAX);
     this.#featureLevel = level;
+  }
+}
+
+function answerWith(result: unknown): Answer {
+  const done: MachineAnswer = { kind: "done", result };
+  try {
+    return [exactJson("its result", done)];
+  } catch (error) {
+    return [JSON.stringify(done), String(Object(error).message)];
   }
 }
 
