@@ -25,8 +25,10 @@ export interface JsonForm {
   readonly name: string;
   /** Undefined for a record that did not exist any more during the export. */
   readonly read: (record: Fields, json: string) => Given | CollectionPiece | LeftOut | undefined;
-  /** Returns the value, if nothing in the record says whether it is base64. */
+  /** Returns the value, if the record does not say for sure whether it is base64. */
   readonly untyped?: (record: Fields) => string | undefined;
+  /** `read` takes such a value as base64. */
+  readonly decodes?: boolean;
   /** Whether the field is read, or is only the old store's bookkeeping, such as a revision. */
   readonly covers: (field: string, record: Fields) => boolean;
 }
@@ -69,7 +71,14 @@ const CLOUDFLARE: JsonForm = {
   covers: (field) => field === "key" || field === "value" || isOfCloudflare(field),
 };
 
+/** With `@base64d`, jq decodes the values, and keeps the fields by which Consul is recognized. */
+const PERHAPS_DECODED = {
+  untyped: (record: Fields): string => String(record["value"] ?? record["Value"] ?? ""),
+  decodes: true,
+};
+
 const CONSUL: JsonForm = {
+  ...PERHAPS_DECODED,
   name: "consul kv export",
   // `consul kv import` takes the names in either case.
   read: (record) =>
@@ -82,6 +91,7 @@ const CONSUL: JsonForm = {
 
 /** The HTTP answer of Consul: GET /v1/kv/?recurse. */
 const CONSUL_HTTP: JsonForm = {
+  ...PERHAPS_DECODED,
   name: "Consul's GET /v1/kv",
   read: (record) => fromConsul(record["Key"], record["Value"]),
   covers: (field, record) => isOfConsulHttp(field) || (field === "Flags" && record[field] === 0),
@@ -108,11 +118,24 @@ function redisDump(database: unknown, selected = 0): JsonForm {
   return { name: `redis-dump of database ${database}`, read, covers: isOfRedisDump };
 }
 
+/** Also takes the fields of Consul's HTTP answer, for which a refusal suggests this form. */
+const PLAIN: JsonForm = {
+  name: OWN_FORM,
+  read: (record, json) => {
+    if (formOf(record, undefined) !== CONSUL_HTTP) return readOwn(record, json);
+    const value = record["Value"] ?? "";
+    if (typeof value !== "string") return invalid("its Value is not a string");
+    return readOwn({ key: record["Key"], value }, json);
+  },
+  covers: (field, record) =>
+    (formOf(record, undefined) === CONSUL_HTTP ? CONSUL_HTTP : OWN).covers(field, record),
+};
+
 export const CHOSEN: Readonly<Record<ImportFormat, JsonForm>> = {
   cloudflare: CLOUDFLARE,
   consul: CONSUL,
   etcd: ETCD,
-  plain: OWN,
+  plain: PLAIN,
 };
 
 /** Returns the form of a record. Two records have the same form if its name is the same. */

@@ -69,7 +69,14 @@ class JsonRecords {
       this.#noteIgnored(dropped);
       const untyped = form.untyped?.(record);
       const ignoredFields = this.#ignoredFields;
-      return { place, form: form.name, record: checked, untyped, ignoredFields };
+      return {
+        place,
+        form: form.name,
+        record: checked,
+        untyped,
+        isDecoded: form.decodes,
+        ignoredFields,
+      };
     } catch (error) {
       throw error instanceof InvalidArgumentError ? badPlace(place, error.message) : error;
     }

@@ -512,6 +512,7 @@ test("Cloudflare's expiry is in seconds, and its TTL goes before its date", asyn
 
 test("every JSON format names the fields that it leaves out, but no bookkeeping", async () => {
   const pair = { key: "YQ==", value: "blue" };
+  const encoded = { key: "a", value: "cmVk" };
   const versions = { revision: 3, createRevision: 2, version: 2, time: 1, principal: "ann" };
   const cases: readonly (readonly [whole: object, lost: object])[] = [
     [
@@ -523,7 +524,7 @@ test("every JSON format names the fields that it leaves out, but no bookkeeping"
       { key: "a", type: "set", elements: [{ name: "b" }], bytes: 9, length: 1, ...versions },
       { value: 1 },
     ],
-    [{ ...pair, flags: 0 }, { flags: 7 }],
+    [{ ...encoded, flags: 0 }, { flags: 7 }],
     [
       { Key: "a", Value: null, Flags: 0, LockIndex: 1 },
       { Flags: 7, Session: "s" },
@@ -585,6 +586,39 @@ test("words, ids and some base64 among other values are plain text", async () =>
   assert.deepEqual((await read('{"key":"a","value":"cmVk","type":"text"}')).records, [
     ["a", "cmVk"],
   ]);
+});
+
+test("unmarked base64 of binary values is refused also without padding", async () => {
+  for (const value of ["q83vEjRWeJCrze8S", "3q2+7wAB/+8Q", "AAAAAAAB"]) {
+    for (const file of filesOf([{ key: "a", value }])) {
+      await assert.rejects(read(file), /its value looks like base64/u, file);
+      assert.deepEqual((await read(file, { format: "plain" })).records, [["a", value]]);
+    }
+  }
+  const words = ["John", "/usr/bin", "PROD", "2400"].map((value) => ({ key: value, value }));
+  for (const file of filesOf(words)) assert.equal((await read(file)).records.length, 4);
+});
+
+test("records of Consul whose values may be decoded already are refused", async () => {
+  const shapes = [
+    (key: string, value: string) => ({ key, flags: 0, value }),
+    (Key: string, Value: string) => ({ Key, Flags: 0, Value }),
+  ];
+  for (const shape of shapes) {
+    const fileOf = (values: readonly string[]) =>
+      JSON.stringify(values.map((value, at) => shape(`k${at}`, value)));
+    for (const values of [["true", "8080", ""], ["2400"], ["MyPassword12"], ["cmVk", "prod"]]) {
+      await assert.rejects(read(fileOf(values)), /--format consul.*--format plain/u, `${values}`);
+      assert.equal(
+        (await read(fileOf(values), { format: "consul" })).records.length,
+        values.length,
+      );
+      const kept = values.map((value, at) => [`k${at}`, value]);
+      assert.deepEqual((await read(fileOf(values), { format: "plain" })).records, kept);
+    }
+    for (const values of [["QUJD"], [""], ["q83vEjRW", "cmVk"], ["/w=="]])
+      assert.equal((await read(fileOf(values))).records.length, values.length);
+  }
 });
 
 test("Consul and etcd are recognized by what jq and other programs leave of them", async () => {

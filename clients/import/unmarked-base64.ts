@@ -1,6 +1,7 @@
 /**
  * Consul and etcd write values in base64, and people often keep only the fields key and value. Such
- * a file looks like one of plain text, so it is refused until its format is named.
+ * a file looks like one of plain text, so it is refused until its format is named. So is a file
+ * with the fields of Consul whose values may have been decoded.
  *
  * Invariant: no record is passed on before the first records have shown which kind the file is.
  */
@@ -14,6 +15,11 @@ const ITEMS_MAX = 10_000;
 const AMBIGUOUS =
   "its value looks like base64, and so do the others. --format consul decodes the values, " +
   "--format etcd also the keys, and --format plain stores them as they are";
+const DECODED =
+  "its value is base64 of binary data, or decoded already. --format consul decodes the values, " +
+  "and --format plain stores them as they are";
+/** The base64 of binary data mixes the cases, or has a run of A for its zeros. */
+const WORD = /^(?!.*AAA)(?:[A-Z]?[a-z\d/]+|[A-Z\d/]+)$/u;
 const UNPRINTABLE = /[^\P{C}\t\n\r]/u;
 
 /** Takes only what an encoder writes, with padding, because many words are base64 otherwise. */
@@ -26,18 +32,24 @@ export function fromExactBase64(text: string): Uint8Array | undefined {
 }
 
 /** Words such as `true`, and hexadecimal ids, are base64 too, but of bytes that mean nothing. */
-function isTelling(text: string, bytes: Uint8Array): boolean {
+function lookOf(text: string, bytes: Uint8Array): Look {
   const decoded = textOrBytes(bytes);
-  return text.includes("=") || (typeof decoded === "string" && !UNPRINTABLE.test(decoded));
+  const isText = typeof decoded === "string" && !UNPRINTABLE.test(decoded) && /\D/u.test(text);
+  if (isText || text.includes("=")) return "base64";
+  return WORD.test(text) ? "word" : "either";
 }
+
+type Look = "base64" | "word" | "either";
 
 class Beginning {
   readonly items: ReadItem[] = [];
-  #telling: ReadItem | undefined;
+  /** The first item of each look. */
+  readonly #first: { [Each in Look]?: ReadItem } = {};
+  #isDecoded = false;
   #values = 0;
   #characters = 0;
 
-  /** Returns whether the file has turned out to be plain. */
+  /** Returns whether the file has turned out to be what it is read as. */
   take(item: ReadItem): boolean {
     this.items.push(item);
     const { untyped = "", record } = item;
@@ -45,7 +57,8 @@ class Beginning {
     if (untyped !== "") {
       const bytes = fromExactBase64(untyped);
       if (bytes === undefined) return true;
-      if (isTelling(untyped, bytes)) this.#telling ??= item;
+      this.#first[lookOf(untyped, bytes)] ??= item;
+      this.#isDecoded = item.isDecoded === true;
       this.#values += 1;
       this.#characters += untyped.length;
     }
@@ -58,24 +71,27 @@ class Beginning {
   }
 
   end(): void {
-    if (this.#telling !== undefined) throw badPlace(this.#telling.place, AMBIGUOUS);
+    const { base64, word, either } = this.#first;
+    const doubtful = this.#isDecoded ? (word ?? (base64 ? undefined : either)) : (base64 ?? either);
+    if (doubtful !== undefined)
+      throw badPlace(doubtful.place, this.#isDecoded ? DECODED : AMBIGUOUS);
   }
 }
 
 export async function* withoutUnmarkedBase64(chunks: ReadItems): ReadItems {
   const beginning = new Beginning();
-  let isPlain = false;
+  let isClear = false;
   function* checked(items: Iterable<ReadItem>): Generator<ReadItem> {
     for (const item of items) {
-      if (isPlain) yield item;
+      if (isClear) yield item;
       else if (beginning.take(item)) {
-        isPlain = true;
+        isClear = true;
         yield* beginning.items.splice(0);
       }
     }
   }
-  for await (const items of chunks) yield isPlain ? items : checked(items);
-  if (isPlain) return;
+  for await (const items of chunks) yield isClear ? items : checked(items);
+  if (isClear) return;
   beginning.end();
   yield beginning.items;
 }
