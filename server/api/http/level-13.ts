@@ -6,13 +6,16 @@
  * A request still has one command with its session, so it is applied at most once. Its retry may
  * come after the raise, and then gets a result of level 13. So results are completed at any level.
  */
+import { LIMITS } from "../../../clients/contract.ts";
 import {
   allows,
   type ByteString,
   bareRateResult,
   byteStringOf,
   encodeTransaction,
+  type KvReader,
   type KvResult,
+  NO_LIMIT,
   type Operation,
   type OperationResult,
   type RateLimitOperation,
@@ -23,12 +26,14 @@ import {
   type Window,
   type WindowRecord,
   type WindowRefusal,
+  weightOfKey,
   windowOf,
 } from "../../kv/index.ts";
 import { featuresAt } from "../../platform/features.ts";
-import { READ_OF_NO_KEYS, readShowing } from "../due/shown.ts";
+import { READ_OF_NO_KEYS, rangeScope, readShowing } from "../due/shown.ts";
 import type { Gateway } from "../gateway.ts";
 import type { guardsOf } from "./keys/conditions.ts";
+import type { Range } from "./keys/cursor.ts";
 import { runRead } from "./keys/read.ts";
 import { type Completion, submit, type WriteCall } from "./keys/write.ts";
 import type { Answering, PlainResponse } from "./response/answer.ts";
@@ -56,25 +61,77 @@ export function namingConditions(
   };
 }
 
-/** Reads first whether a range to delete has collections that the caller has not mentioned. */
+type AnyOperation = Operation | Extract<Operation<ByteString>, { readonly kind: "delete" }>;
+
+/** Reads first whether a deletion would take or skip a collection that its caller has not named. */
 export function sparingCollections(
   { gateway }: Pick<WriteCall, "gateway">,
-  operations: readonly Operation[],
+  operations: readonly AnyOperation[],
   write: () => Answering,
 ): Answering {
   if (featuresAt(gateway.reader.featureLevel).hasDeletionChecks) return write();
-  const ranges = operations
-    .filter((one) => one.kind === "delete-range")
-    .filter(({ withCollections }) => withCollections === undefined)
-    .map(({ start, end }) => ({ start: byteStringOf(start), end: end && byteStringOf(end) }))
-    // The gateway refuses the others, and their caller must learn nothing of them.
-    .filter((range) => gateway.guard?.missing({ right: "write", ...range }) === undefined);
-  if (ranges.length === 0) return write();
-  return runRead(gateway, READ_OF_NO_KEYS, ({ withCollections, revision }) =>
-    ranges.some((range) => withCollections.countCollections({ ...range, revision, limit: 1 }) > 0)
-      ? commandRefusedResponse({ kind: "refused", reason: "meets-collection", at: 0 })
-      : write(),
+  const deletions = operations
+    .filter((one) => one.kind === "delete" || one.kind === "delete-range")
+    .filter((one) => one.withCollections === undefined && mayDelete(gateway, one));
+  const meets = (reader: KvReader) => deletions.some((one) => meetsCollection(one, reader));
+  // A wait before each single deletion would let later writes of a batch overtake it.
+  let mayMeet = deletions.length > 0;
+  if (mayMeet && deletions.every(({ kind }) => kind === "delete")) {
+    gateway.read({ ...READ_OF_NO_KEYS, consistency: "stale" }, ({ kind }) => {
+      if (kind === "granted") mayMeet = meets(gateway.reader);
+    });
+  }
+  if (!mayMeet) return write();
+  return runRead(gateway, READ_OF_NO_KEYS, (reader) =>
+    meets(reader) ? commandRefusedResponse(refused("meets-collection")) : write(),
   );
+}
+
+/** Reads first whether the deletion of a range without a limit would stop before its end. */
+export function deletingWhole(
+  { gateway }: Pick<WriteCall, "gateway">,
+  deletion: Extract<Operation, { readonly kind: "delete-range" }>,
+  write: () => Answering,
+): Answering {
+  const isChecked = featuresAt(gateway.reader.featureLevel).hasDeletionChecks;
+  if (isChecked || deletion.limit !== NO_LIMIT || !mayDelete(gateway, deletion)) return write();
+  const range = boundsOf(deletion);
+  const limit = LIMITS.rangeKeysMax;
+  return runRead(
+    gateway,
+    readShowing(() => [rangeScope(range)]),
+    (reader) => {
+      const keys = deletion.withCollections === true ? reader.withCollections : reader;
+      const { items, next } = keys.list({ ...range, limit, bytesMax: Infinity, keysOnly: true });
+      const weight = items.reduce((sum, { key }) => sum + weightOfKey(rangeOf(key)), 0);
+      const fits = next === undefined && weight <= limit;
+      return fits ? write() : commandRefusedResponse(refused("too-many-keys"));
+    },
+  );
+}
+
+type Deletion = Extract<AnyOperation, { readonly kind: "delete" | "delete-range" }>;
+
+/** The gateway refuses the others, and their caller must learn nothing of their keys. */
+function mayDelete({ guard }: Gateway, deletion: Deletion): boolean {
+  return guard?.missing({ right: "write", ...boundsOf(deletion) }) === undefined;
+}
+
+function boundsOf(deletion: Deletion): Range {
+  if (deletion.kind === "delete-range")
+    return { start: byteStringOf(deletion.start), end: deletion.end && byteStringOf(deletion.end) };
+  const start = typeof deletion.key === "string" ? deletion.key : byteStringOf(deletion.key);
+  return { start, end: `${start}\0` };
+}
+
+function meetsCollection(deletion: Deletion, { withCollections, revision }: KvReader): boolean {
+  const range = boundsOf(deletion);
+  if (withCollections.countCollections({ ...range, revision, limit: 1 }) === 0) return false;
+  if (deletion.kind === "delete-range") return true;
+  const { condition } = deletion;
+  if (condition.kind !== "revision")
+    return condition.kind === "none" || condition.kind === "exists";
+  return condition.revision === withCollections.get(range.start)?.revision;
 }
 
 type RateCall = RateLimitOperation<ByteString>;
@@ -186,7 +243,9 @@ const OF_OTHER_KEYS: ReadonlySet<string> = new Set([
   "not-a-number",
 ]);
 
-function refused(reason: WindowRefusal): KvResult {
+type Refused = Extract<KvResult, { readonly kind: "refused" }>;
+
+function refused(reason: Refused["reason"]): Refused {
   return { kind: "refused", reason, at: 0 };
 }
 

@@ -4,7 +4,7 @@
  */
 import { LIMITS } from "../../../../clients/contract.ts";
 import { encodeOperation, NO_LIMIT, rangeOf } from "../../../kv/index.ts";
-import { sparingCollections } from "../level-13.ts";
+import { deletingWhole, sparingCollections } from "../level-13.ts";
 import * as schemas from "../openapi/answers.ts";
 import { GUARDED, json } from "../openapi/call.ts";
 import { NO_FIELDS_IN_WRITE } from "../request/json-fields.ts";
@@ -67,6 +67,7 @@ rangeRoutes.addAccelerated(
       withCollections: withCollections || undefined,
     };
     const options = { key: "", earlierCommand: () => encodeOperation(earlier, guardsOf(call)) };
-    return sparingCollections(call, [deletion], () => runWrite(call, command, options));
+    const run = () => runWrite(call, command, options);
+    return sparingCollections(call, [deletion], () => deletingWhole(call, deletion, run));
   },
 );
