@@ -7,8 +7,7 @@ import {
 } from "../../kv/5-machine/snapshot/archive.ts";
 import { decodeSummary, type KvStateMachine } from "../../kv/index.ts";
 import { readVersion } from "../version.ts";
-import { isObjectAddress } from "./object-store.ts";
-import { BackupWriter, type Place, type Written } from "./place.ts";
+import { BackupWriter, type Written } from "./place.ts";
 import { placeOfFile } from "./source.ts";
 
 type Source = Pick<ArchiveDescription, "cluster" | "node" | "time" | "index" | "consistency">;
@@ -20,7 +19,6 @@ export async function saveState(
   file: string,
 ): Promise<Written> {
   const place = placeOfFile(file);
-  if (isObjectAddress(file)) await requireFreeName(place, basename(file));
   const held = machine.capture();
   const { revision, hash, featureLevel, clusterTime } = decodeSummary(held.summary);
   const description = describeArchive({
@@ -42,13 +40,4 @@ export async function saveState(
   } finally {
     held.release();
   }
-}
-
-/**
- * A directory keeps a replaced file, but S3 would destroy the object. Only a `.rewound` is no
- * original, and the Job of the Helm chart must be able to write it again.
- */
-async function requireFreeName(place: Place, name: string): Promise<void> {
-  if (name.endsWith(".rewound") || !(await place.list()).includes(name)) return;
-  throw new Error(`${place.addressOf(name)} exists, and would be lost; choose another name`);
 }

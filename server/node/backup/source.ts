@@ -3,7 +3,7 @@ import { createReadStream } from "node:fs";
 import { dirname } from "node:path";
 import { LocalPlace } from "./local-place.ts";
 import { isObjectAddress, ObjectStore } from "./object-store.ts";
-import type { Place } from "./place.ts";
+import type { Place, Sink } from "./place.ts";
 
 /** The amount that is restored in one step. */
 const PIECE_BYTES = 64 * 1024;
@@ -25,8 +25,21 @@ export function placeOfFile(path: string): Place {
     throw new Error(`${path} is a folder; add the name of the backup`);
   const directory = dirname(path);
   return isObjectAddress(path)
-    ? new ObjectStore(directory)
+    ? new SparingStore(directory)
     : new LocalPlace(directory, { keepsPrevious: true });
+}
+
+/**
+ * A directory keeps a replaced file, but S3 would destroy the object. Only a `.rewound` is no
+ * original, and the Job of the Helm chart must be able to write it again.
+ */
+class SparingStore extends ObjectStore {
+  override async create(name: string, stateBytes?: number): Promise<Sink> {
+    if (name.endsWith(".rewound") || !(await this.list()).includes(name))
+      return await super.create(name, stateBytes);
+    const advice = "choose another name, or let backup --to name it by its time";
+    throw new Error(`${this.addressOf(name)} exists, and would be lost; ${advice}`);
+  }
 }
 
 /** Whether a read failed because the backup does not exist. */
