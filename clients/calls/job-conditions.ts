@@ -4,8 +4,8 @@
  * Invariant: the job is a duplicate only if nothing but `ifAbsent` or `ifExists` fails, and has
  * failed in the previous run, too. A single failure may come from a read that has become stale.
  */
-import { fromBase64, joined } from "../encoding/bytes.ts";
-import { keyBytes } from "../encoding/key.ts";
+import { fromBase64 } from "../encoding/bytes.ts";
+import { afterKey, keyBytes } from "../encoding/key.ts";
 import { RefusedError, UnrecoverableError } from "../errors.ts";
 import type { Range } from "../options.ts";
 import type { FailedCommit, FailedCondition, JobCondition } from "./transaction.ts";
@@ -30,7 +30,7 @@ function kindOf({ target, isOfItem }: JobCondition): Kind {
 
 function rangeOfKey({ key = "", keyEncoding }: JobCondition): Range {
   const start = (keyEncoding && fromBase64(key)) ?? keyBytes(key);
-  return { start, end: joined([start, Uint8Array.of(0)]) };
+  return { start, end: afterKey(start) };
 }
 
 function subjectOf({ key, prefix, start }: JobCondition): string {
