@@ -216,3 +216,9 @@ for (const [name, type] of Object.entries({
     },
   });
 }
+
+/** Returns the code of a refusal, also of one that an earlier attempt has left in doubt. */
+export function refusalIn(error: unknown): string | undefined {
+  const refusal = error instanceof OutcomeUnknownError ? error.cause : error;
+  return refusal instanceof RefusedError ? refusal.code : undefined;
+}

@@ -9,7 +9,7 @@ import {
   AbortedError,
   KvClientError,
   OutcomeUnknownError,
-  RefusedError,
+  refusalIn,
   TimeoutError,
 } from "../errors.ts";
 import type { CallOptions } from "../options.ts";
@@ -32,11 +32,6 @@ const REFUSALS: ReadonlySet<string> = new Set([
 ]);
 
 const RESEND_MS = 250;
-
-function refusalIn(error: unknown): string | undefined {
-  const refusal = error instanceof OutcomeUnknownError ? error.cause : error;
-  return refusal instanceof RefusedError ? refusal.code : undefined;
-}
 
 class LastingCall {
   /** For a read that belongs to the call. */

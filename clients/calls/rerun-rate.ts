@@ -1,7 +1,7 @@
 /** Lets the further runs of a job's handler obey the rates of its queue and its group. */
 import { rerunSchema } from "../contract/queue-contract.ts";
 import { decode } from "../encoding/decode.ts";
-import { AbortedError, OutcomeUnknownError, RefusedError } from "../errors.ts";
+import { AbortedError, refusalIn } from "../errors.ts";
 import type { CallOptions } from "../options.ts";
 import { onAbort } from "../transport/aborts.ts";
 import type { ClusterCaller } from "../transport/caller.ts";
@@ -65,8 +65,7 @@ export class RerunRate {
       return await run.outsideLimit(() => wait(options));
     } catch (error) {
       if (error instanceof AbortedError && ending.signal.aborted) return ended();
-      const refusal = error instanceof OutcomeUnknownError ? error.cause : error;
-      if (refusal instanceof RefusedError && refusal.code === "CLAIM_LOST") return "lost";
+      if (refusalIn(error) === "CLAIM_LOST") return "lost";
       throw error;
     } finally {
       for (const each of ignore) each();
