@@ -1,4 +1,5 @@
 /** How the options of the client commands are written. Their help texts are in commands.ts. */
+import { IMPORT_FORMATS } from "../contract/import-formats.ts";
 
 export interface OptionSpelling {
   readonly type: "string" | "boolean";
@@ -83,6 +84,6 @@ export const OPTIONS = {
   collections: { type: "boolean" },
   "strings-only": { type: "boolean" },
   database: { type: "string", value: "N" },
-  format: { type: "string", value: "NAME", choices: ["cloudflare", "consul", "etcd", "plain"] },
+  format: { type: "string", value: "NAME", choices: IMPORT_FORMATS },
   "skip-unsupported": { type: "boolean" },
 } as const satisfies Record<string, OptionSpelling>;

@@ -2,7 +2,9 @@
  * Recognizes the store of a JSON record by its fields. Consul and etcd write values in base64,
  * which must not be stored as text.
  */
+
 import { wallTimeMs } from "../clock.ts";
+import type { ImportFormat } from "../contract/import-formats.ts";
 import { fromBase64 } from "../encoding/bytes.ts";
 import type { CollectionPiece } from "./piece.ts";
 import {
@@ -10,7 +12,6 @@ import {
   type Fields,
   type Given,
   hasLease,
-  type ImportFormat,
   invalid,
   isCollection,
   type LeftOut,
