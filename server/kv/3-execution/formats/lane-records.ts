@@ -165,6 +165,11 @@ export function laneIn(name: ByteString, value: ByteRange | undefined): LaneReco
   return lane;
 }
 
+/** Whether a cancellation of the lane that is under way covers this job. */
+export function isCancelledIn(lane: LaneRecord, job: EntryId): boolean {
+  return job <= lane.cancelledUpTo;
+}
+
 export function slotToBytes({ lane, time, receipt }: KeptSlot): ByteRange {
   const writer = new Writer(lane.length);
   writer.text(lane);

@@ -18,6 +18,7 @@ import { positionIn, sweepInKey } from "../formats/lane-key.ts";
 import {
   areSameLimits,
   hasLimits,
+  isCancelledIn,
   jobsIn,
   type KeptSlot,
   type LaneRecord,
@@ -147,7 +148,7 @@ export class OpenLanes {
     queue.indexedUpTo = (isCut ? ids.at(-1) : undefined) ?? LAST_ID;
     for (const job of ids) {
       const lane = this.enter(job);
-      if (lane !== undefined && this.#stream.hasExactQueues && job <= lane.cancelledUpTo)
+      if (lane !== undefined && this.#stream.hasExactQueues && isCancelledIn(lane, job))
         this.#noteUncounted(lane, 1);
     }
     return ids.length;
@@ -179,7 +180,7 @@ export class OpenLanes {
     lane.sizes[place.state] += 1;
     if (this.#isLater(lane, place)) lane.laterJobs += 1;
     if (place.state === "claimed") lane.onlyClaim = lane.sizes.claimed === 1 ? place : undefined;
-    if (id <= lane.cancelledUpTo && positionIn(key) < lane.cancelledBefore)
+    if (isCancelledIn(lane, id) && positionIn(key) < lane.cancelledBefore)
       lane.cancelledBefore = positionIn(key);
     this.#changed.add(lane);
     return lane;

@@ -5,7 +5,7 @@ import { type ByteRange, lengthOf, textOf } from "../../1-store/bytes/byte-range
 import type { LaneChange } from "../../2-commands/command/queue-operation.ts";
 import type { OperationResult } from "../../2-commands/results/result.ts";
 import { positionIn } from "../formats/lane-key.ts";
-import { hasLimits, type LaneRecord } from "../formats/lane-records.ts";
+import { hasLimits, isCancelledIn, type LaneRecord } from "../formats/lane-records.ts";
 import { ZERO_ID } from "../formats/stream-id.ts";
 import { isPrepared } from "../lanes/lane-status.ts";
 import type { OpenLanes } from "../lanes/open-lanes.ts";
@@ -95,7 +95,7 @@ function cancelSome(queue: OpenQueue, lanes: OpenLanes, { name }: LaneRecord): n
   const rest = lanes.view.keys.jobsFrom(name, lane.cancelledBefore);
   const found = lanes.view.first(rest, JOBS_PER_COMMAND, positionIn);
   const ids = found.map((position) => position.slice(-ZERO_ID.length));
-  const count = ids.filter((id) => id <= lane.cancelledUpTo && queue.cancel(id)).length;
+  const count = ids.filter((id) => isCancelledIn(lane, id) && queue.cancel(id)).length;
   const isMore = found.length === JOBS_PER_COMMAND;
   lane.cancelledBefore = isMore ? `${found.at(-1)}\0` : "";
   if (!isMore) lane.cancelledUpTo = "";

@@ -7,7 +7,7 @@ import { laneOf } from "../../2-commands/command/job-lane.ts";
 import type { EntryId, StreamTime } from "../../2-commands/command/stream-operation.ts";
 import type { CollectionId } from "../formats/element-key.ts";
 import type { Head } from "../formats/head.ts";
-import { hasLimits, type LaneRecord } from "../formats/lane-records.ts";
+import { hasLimits, isCancelledIn, type LaneRecord } from "../formats/lane-records.ts";
 import { queueGroupOf } from "../formats/stream-key.ts";
 import { NEW_GROUP } from "../formats/stream-records.ts";
 import {
@@ -156,7 +156,7 @@ class LimitedView extends QueueView {
 
   protected override isCancelled(id: EntryId): boolean {
     const entry = this.#hasIndex ? this.entryOf(id) : undefined;
-    return entry !== undefined && id <= this.#lanes.lane(laneOf(entry)).cancelledUpTo;
+    return entry !== undefined && isCancelledIn(this.#lanes.lane(laneOf(entry)), id);
   }
 
   protected override addedAt(job: Candidate): number {

@@ -14,7 +14,7 @@ import {
   QUEUE_CONSUMERS,
   QUEUE_GROUP,
 } from "../formats/job-state.ts";
-import type { LaneRecord } from "../formats/lane-records.ts";
+import { isCancelledIn, type LaneRecord } from "../formats/lane-records.ts";
 import { idOf, ZERO_ID } from "../formats/stream-id.ts";
 import { entryKey, queueGroupOf } from "../formats/stream-key.ts";
 import { isPrepared } from "../lanes/lane-status.ts";
@@ -181,7 +181,7 @@ export class OpenQueue {
   isCancelled(id: EntryId, entry: ByteRange): boolean {
     const { lanes } = this;
     if (lanes?.hasIndex !== true || !this.stream.hasExactQueues) return false;
-    return id <= lanes.lane(laneOf(entry)).cancelledUpTo;
+    return isCancelledIn(lanes.lane(laneOf(entry)), id);
   }
 
   /** Returns the entry of a job that is not cancelled. It is only valid until the next change. */

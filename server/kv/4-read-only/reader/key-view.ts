@@ -25,7 +25,7 @@ import { type Head, headIn } from "../../3-execution/formats/head.ts";
 import { allOrigins, originIn } from "../../3-execution/formats/job-origin.ts";
 import { jobStateOf, lagOf } from "../../3-execution/formats/job-state.ts";
 import { LaneKeys, laneInKey } from "../../3-execution/formats/lane-key.ts";
-import { laneIn, queueIn } from "../../3-execution/formats/lane-records.ts";
+import { isCancelledIn, laneIn, queueIn } from "../../3-execution/formats/lane-records.ts";
 import { ZERO_ID } from "../../3-execution/formats/stream-id.ts";
 import {
   consumerInKey,
@@ -198,7 +198,7 @@ export class KeyView {
       const job = this.#elements.find(entryKey(id, entry));
       if (job === undefined) return false;
       const name = laneOf(job.valueBytes);
-      return entry <= laneIn(name, this.#elements.find(keys.lane(name))?.valueBytes).cancelledUpTo;
+      return isCancelledIn(laneIn(name, this.#elements.find(keys.lane(name))?.valueBytes), entry);
     };
   }
 
