@@ -1,7 +1,7 @@
 /**
  * Removes the due keys and fields that a command touches, before the command and in a revision of
- * their own (docs/design/kv.md). What a command names is always removed at once. The work for
- * ranges and whole hashes is limited for each entry, and the command is deferred while any remains.
+ * their own (docs/design/kv.md). What a command names is removed at once, unless the state has an
+ * index. Other work is limited for each entry, and the command is deferred while any remains.
  */
 import { isEqual } from "../1-store/bytes/byte-range.ts";
 import type { Command } from "../2-commands/command/command-decoder.ts";
@@ -47,10 +47,7 @@ export class DueRemovals {
 
   /** Returns the number of removed keys and fields. */
   expire(scopes: readonly DueScope[]): number {
-    // A reader that still meets due keys sends the command again.
-    const { weightMax } = this.#state.executor.indexes;
-    const first = weightMax === 1 ? scopes : scopes.slice(0, REMOVED_PER_ENTRY / weightMax);
-    return this.#remove(first, false).count;
+    return this.#remove(scopes, false).count;
   }
 
   /** Returns a deferral if the command cannot be executed yet. */
@@ -88,7 +85,7 @@ export class DueRemovals {
     const keys = scopesOfPart(part).flatMap((scope): readonly DueScope[] =>
       scope.kind === "range" ? [] : [{ kind: "key", key: scope.key }],
     );
-    this.#remove(keys, false);
+    this.#remove(keys, false, true);
   }
 
   get #isNeeded(): boolean {
@@ -114,19 +111,21 @@ export class DueRemovals {
     return this.#state.executor.records.count({ start, end: rest.start }) > limit;
   }
 
-  #remove(scopes: readonly DueScope[], isLong: boolean) {
+  #remove(scopes: readonly DueScope[], isLong: boolean, isWhole = false) {
     const { executor } = this.#state;
+    const { weightMax } = executor.indexes;
     const { moment } = executor;
     const most = isLong ? REMOVED_PER_LONG_ENTRY : REMOVED_PER_ENTRY;
-    const allowed = Math.ceil(most / executor.indexes.weightMax);
+    const allowed = Math.ceil(most / weightMax);
     const foundMax = Math.max(REMOVED_MIN, allowed - this.#removed);
     const ofShort = this.#examined < EXAMINED_PER_ENTRY ? EXAMINED_MAX : 0;
     const limits = { foundMax, examinedMax: isLong ? Infinity : ofShort };
     const { due, rest, examined } = findDue(executor, scopes, moment.time, limits);
-    const { count, expiredKeys, isMore } = removeDue(executor, due, moment, foundMax);
-    if (count > 0) executor.noteExpired(expiredKeys, due.length);
+    const first = isWhole || weightMax === 1 ? due : due.slice(0, foundMax);
+    const { count, expiredKeys, isMore } = removeDue(executor, first, moment, foundMax);
+    if (count > 0) executor.noteExpired(expiredKeys, first.length);
     this.#removed += count;
     this.#examined += examined;
-    return { count, isMore, rest };
+    return { count, isMore: isMore || first.length < due.length, rest };
   }
 }

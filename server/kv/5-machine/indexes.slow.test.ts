@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { NEEDS_LONG_ENTRY, NEEDS_NEXT_ENTRY } from "../2-commands/results/deferrals.ts";
-import { SHORT_INDEX_ELEMENTS_MAX } from "../3-execution/indexes/cost.ts";
+import { SHORT_INDEX_ELEMENTS_MAX } from "../3-execution/indexes/indexes.ts";
 import { BUDGET_RECORDS } from "../3-execution/limits/budget.ts";
 import {
   encodeExpiry,
@@ -66,12 +66,12 @@ class IndexedLog extends RecordedLog {
   }
 
   /** Applies entries until no element is left, and fails if one of them removes too many. */
-  drain(next: () => unknown): void {
+  drain(next: () => unknown, most = SHORT_INDEX_ELEMENTS_MAX): void {
     while (this.elements > 0) {
       const before = this.elements;
       next();
       const removed = before - this.elements;
-      assert.ok(removed > 0 && removed <= SHORT_INDEX_ELEMENTS_MAX, `${removed} elements`);
+      assert.ok(removed > 0 && removed <= most, `${removed} elements`);
     }
   }
 }
@@ -125,19 +125,48 @@ test("A deletion of a range with a limit ends early at indexed keys", () => {
   });
 });
 
-test("Due keys are removed in small steps, by entries and for readers", () => {
+test("Due keys are removed in small steps, by entries, for readers and before commands", () => {
   const scopes = keysIn("users", 1_000).map((key) => ({ kind: "key", key }) as const);
   const range = { kind: "range", ...allOf("users"), withFields: false } as const;
   const ways: readonly ((log: IndexedLog) => unknown)[] = [
     (log) => log.tick(),
     (log) => log.apply(encodeExpiry(scopes.filter(({ key }) => log.machine.reader.get(key)))),
     (log) => log.apply(encodeExpiry([range])),
+    (log) => log.apply(transactionOf(scopes.map(({ key }) => ({ kind: "get", key })))),
   ];
   for (const way of ways) {
     const log = new IndexedLog().fill("users", 1_000, SOON);
     log.wait(10);
-    log.drain(() => way(log));
+    log.drain(() => way(log), 1.5 * SHORT_INDEX_ELEMENTS_MAX);
   }
+});
+
+test("Expiry keeps up with the puts of full entries, and other keys expire as without an index", () => {
+  const plain = new IndexedLog().fill("plain", 500, SOON);
+  plain.wait(10);
+  plain.tick();
+  assert.equal(plain.machine.reader.keyCount, 0);
+  const log = new IndexedLog();
+  for (let round = 0; round < 8; round += 1) {
+    const keys = keysIn(`users/${round}`, 700);
+    const puts = keys.map((key) => ({ ...putOfItem(key, { email: key }), expiry: SOON }));
+    const [first] = log.applyTogether(puts.map((put) => encodeOperation(put, {})));
+    assert.equal(first?.kind, "put");
+    log.wait(10);
+  }
+  assert.ok(log.machine.reader.keyCount <= 510, `${log.machine.reader.keyCount} keys`);
+});
+
+test("Many leases with indexed keys end in small steps", () => {
+  const log = new IndexedLog();
+  for (const [at, key] of keysIn("users", 1_200).entries()) {
+    const lease = 1 + Math.floor(at / 100);
+    log.apply(encodeLease({ kind: "grant", lease, ttlMs: 10 }));
+    log.do({ ...putOfItem(key, { email: key }), expiry: { kind: "lease", lease } });
+  }
+  log.wait(10);
+  log.drain(() => log.tick());
+  assert.equal(log.machine.leaseCount, 0);
 });
 
 test("The end of a lease with many indexed keys is a long entry", () => {

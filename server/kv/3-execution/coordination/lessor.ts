@@ -44,10 +44,14 @@ export class Lessor {
     this.#endings = endings;
   }
 
-  /** Whether deleting the keys of a lease is long work. Each key may have every index. */
+  /** Whether deleting the keys of a lease is long work. */
   isLarge(lease: Int64): boolean {
-    const weightOfKey = this.#records.indexes?.weightMax ?? 1;
-    return this.#endings.weightOf(lease) * weightOfKey > LARGE_LEASE_KEYS;
+    return this.#endings.weightOf(lease) * this.#weightOfKey > LARGE_LEASE_KEYS;
+  }
+
+  /** Each key may have every index. Looking at the keys of a large lease would take too long. */
+  get #weightOfKey(): number {
+    return this.#records.indexes?.weightMax ?? 1;
   }
 
   /** Whether the lease that ends first is large, and ends by this time. */
@@ -73,13 +77,13 @@ export class Lessor {
     return this.features.hasQuietLeases ? LARGE_LEASE_KEYS : COORDINATION_LIMITS.keysPerLeaseMax;
   }
 
-  /** Ends the first lease that is due. Returns how many keys were deleted with it. */
+  /** Ends the first lease that is due. Returns the weight of the keys that were deleted with it. */
   endFirstDue(moment: Moment, revision: number): number {
     const lease = this.table.firstDue(moment.time);
     if (lease === undefined) return 0;
     const deleted = this.#end(lease, revision, moment);
     if (!this.features.hasQuietLeases) this.#records.advance(revision);
-    return deleted;
+    return deleted * this.#weightOfKey;
   }
 
   execute(request: LeaseRequest, moment: Moment): KvResult {

@@ -15,16 +15,11 @@ import type { SystemWrite } from "../../2-commands/command/system-write.ts";
 import { ELEMENT_KEY_BYTES } from "../formats/element-key.ts";
 import { keysWrittenBy } from "../operations/table.ts";
 import { ALL_INDEXES, declarationIn } from "./definition.ts";
-import { ELEMENTS_PER_ITEM } from "./indexes.ts";
+import { ELEMENTS_PER_ITEM, SHORT_INDEX_ELEMENTS_MAX } from "./indexes.ts";
 import { OpenIndex } from "./open-index.ts";
 import type { IndexedKeys } from "./refusal.ts";
 import { itemIn, tupleOf } from "./tuple.ts";
 
-/**
- * A command that may change more elements of indexes needs a long entry, and an entry that has
- * changed more defers further commands. This is 10 ms in memory, and 80 with the engine on disk.
- */
-export const SHORT_INDEX_ELEMENTS_MAX = 2_000;
 /** The size of a new index is estimated from this many items. */
 const SAMPLED_ITEMS = 16;
 

@@ -15,6 +15,11 @@ import { type Item, itemIn, tupleOf } from "./tuple.ts";
 
 /** An item has this many elements in each index. */
 export const ELEMENTS_PER_ITEM = 2;
+/**
+ * A command that may change more elements of indexes needs a long entry, and an entry that has
+ * changed more defers further commands. This is 10 ms in memory, and 80 with the engine on disk.
+ */
+export const SHORT_INDEX_ELEMENTS_MAX = 2_000;
 /** One step of a build takes about 6 ms in memory, and 60 ms with the engine on disk. */
 const BUILT_PER_STEP = 500;
 const NONE: readonly OpenIndex[] = [];
