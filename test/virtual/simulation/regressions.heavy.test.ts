@@ -3,8 +3,8 @@ import { test } from "node:test";
 import { holds } from "./holds.ts";
 import { REGRESSIONS } from "./regressions.ts";
 
-for (const { found, seed, ...options } of REGRESSIONS) {
-  test(`seed ${seed} holds: ${found}`, async () => {
+for (const { seed, ...options } of REGRESSIONS) {
+  test(`seed ${seed} holds`, async () => {
     const run = await holds({ seed, ...options });
     assert.ok(run.judged > 0);
   });
