@@ -1,12 +1,12 @@
 /**
- * Keeps a client's adds to one group in the order of their calls. Each group has a line of adds and
- * one request under way. The first add of the line sends it, and takes the next adds along.
+ * Keeps a client's adds to one group in call order. Each group has a FIFO queue of adds, its line,
+ * and one request in flight. The add at the head sends that request, and batches the next adds.
  *
- * Invariant: no request leaves while an earlier one of its group can still be applied after it.
- * A request with an unknown outcome may be on its way, and the nodes refuse that late copy only
+ * Invariant: no request is sent while an earlier one of its group can still be applied after it. A
+ * request with an unknown outcome may still be in flight, and the nodes refuse that late copy only
  * once the session has no older unanswered write. So the line waits for those writes.
  *
- * Each add waits for a promise of its own, because the runtime may drop any other call.
+ * Each add awaits a promise of its own, because a serverless runtime may drop any other call.
  */
 import {
   AbortedError,
@@ -30,7 +30,7 @@ const NOT_SENT =
 /** Jobs as the operations of a transaction. */
 export interface Jobs {
   readonly steps: readonly string[];
-  /** Of the calls that are traced. */
+  /** The trace listeners of the calls that add these jobs. */
   readonly listeners: readonly OnTry[];
 }
 
@@ -49,7 +49,7 @@ export interface AddOrderParts {
   readonly token: KvClientOptions["token"];
   readonly hasSession: boolean;
   begin(options: GuardedOptions): Operation;
-  /** Calls `run` when all writes that have left by now have ended. */
+  /** Calls `run` when all writes that were sent so far have ended. */
   afterWrites(run: () => void): void;
 }
 
@@ -57,9 +57,9 @@ interface Place {
   readonly add: Add;
   /** Only calls with the same token share a request. Undefined until the token is known. */
   token: string | undefined;
-  /** Whether the request under way has the jobs of this add. */
+  /** Whether the request in flight contains the jobs of this add. */
   isSent: boolean;
-  /** Returns or throws what the request of another add has given for this one. */
+  /** Returns or throws this add's result, if another add's request has carried its jobs. */
   result: (() => readonly unknown[]) | undefined;
   wake: () => void;
 }
@@ -130,7 +130,7 @@ export class AddOrder {
         await operation.wait(woken);
         break;
       } catch (error) {
-        // The time limit of the request holds for all its jobs.
+        // Once the add is sent, the timeout of the shared request applies instead of its own.
         const goesOn = place.isSent || line.answers !== answers;
         if (place.result !== undefined) break;
         if (!(error instanceof TimeoutError && goesOn)) {

@@ -16,7 +16,7 @@ interface Missing {
   readonly holder: Fields;
   readonly name: string;
   readonly value: unknown;
-  /** That of the holder. */
+  /** The path of `holder` in the new value. */
   readonly path: readonly (string | number)[];
 }
 
@@ -41,7 +41,7 @@ export async function withUnknownFields(update: ItemUpdate): Promise<object | un
   const kept: Missing[] = [];
   for (const field of missing) {
     const { holder, name, path } = field;
-    // One item of a list stands for all with the same fields.
+    // Of the list items with the same fields, only one is tested.
     const names = path.filter((part) => typeof part === "string");
     const place = JSON.stringify([names, name, Object.keys(holder)]);
     if (tried.has(place)) continue;
@@ -73,7 +73,7 @@ export function agrees(output: unknown, first: unknown, second: unknown): boolea
   );
 }
 
-/** Follows only what `next` still has: an object that the update has removed takes its fields. */
+/** Descends only into what `next` still has: the fields of a removed object are removed with it. */
 function* missingIn(
   next: unknown,
   stored: unknown,

@@ -1,7 +1,9 @@
 /** Keeps one client from having two collections of which one would list the other's items. */
 import { InvalidArgumentError } from "../errors.ts";
 
-/** Names can come from data. The first ones stay, since a program's fixed names are among them. */
+/**
+ * Bounds the set, since names can come from data. The first are kept: they include the fixed ones.
+ */
 const NAMES_MAX = 1_000;
 
 export class CollectionNames {

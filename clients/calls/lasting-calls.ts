@@ -22,7 +22,7 @@ type Send = ClusterCaller["write"];
 /** The worker has stopped, and no node has answered in time. A further call would be in vain. */
 export class GivenUpError extends TimeoutError {}
 
-/** A working cluster sends these refusals. They invite a retry, but may last for ever. */
+/** These refusals are retryable, but a healthy cluster may send them for ever. */
 const REFUSALS: ReadonlySet<string> = new Set([
   "LIMIT_REACHED",
   "NO_ROOM",
@@ -99,7 +99,9 @@ class LastingCall {
     return new Type(cause === undefined ? message : `${message}: ${cause.message}`, details);
   }
 
-  /** The error is made later, since an attempt that is cut off leaves the outcome in doubt. */
+  /**
+   * Takes a factory, since the error's outcome depends on whether an attempt is aborted in flight.
+   */
   end(errorOf: () => TimeoutError): void {
     this.#ending.abort(errorOf);
   }
@@ -118,7 +120,7 @@ export class LastingCalls {
   #reportedMs = Number.NEGATIVE_INFINITY;
   #failedMs = Number.NEGATIVE_INFINITY;
 
-  /** `onDelay` hears of an outage once in each timeout of the client. */
+  /** During an outage, `onDelay` is called once per timeout of the client. */
   constructor(caller: ClusterCaller, onDelay: (error: TimeoutError) => void) {
     this.#caller = caller;
     this.#onDelay = onDelay;
@@ -129,7 +131,7 @@ export class LastingCalls {
     this.#limited.abort();
   }
 
-  /** Ends the calls that are under way, and limits later ones. */
+  /** Aborts the calls in flight, and gives later ones a timeout. */
   giveUp(): void {
     this.limit();
     for (const call of this.#open) giveUp(call);

@@ -1,4 +1,4 @@
-/** The calls that add jobs. Those with a group take their turn, and the others run in parallel. */
+/** The calls that add jobs. Those of one group are serialised, and the others run in parallel. */
 import { listOf, object, optional, text } from "../contract/schema.ts";
 import { jobAddedSchema, transactionResponseSchema } from "../contract.ts";
 import { ADD, ADD_ONCE } from "../encoding/arguments.ts";
@@ -21,7 +21,7 @@ import { Transaction, transactionWrite } from "./transaction.ts";
 const resultsSchema = listOf(object({ id: optional(text) }));
 
 interface Call {
-  /** The request of the call alone. */
+  /** The request that the call sends if it is not batched. */
   readonly write: Write;
   /** Undefined if the call shares no request. */
   readonly steps: readonly string[] | undefined;
@@ -41,7 +41,7 @@ export class QueueAdds {
   async add(value: unknown, given: AddOptions): Promise<string | undefined> {
     const options = ADD.check(given, "queue.add");
     const job = encodeJob(value, this.#queue.serializer);
-    // Both routes refuse an empty job, but that for one job would blame a misspelled path.
+    // Both routes refuse an empty job, but the single-job route's error suggests a wrong path.
     if (job.body.length === 0) return (await this.#addAll([job], options))?.[0];
     const headers = { "content-type": CONTENT_TYPES[job.type] };
     const path = withQuery(this.#queue.path, [
@@ -116,7 +116,8 @@ export class QueueAdds {
           resultsIn((await send({ ...write, onTry }, own)).body);
         if (options.group === undefined)
           return (jobs && (await this.#batches.join(jobs, send))) ?? sendAlone(options);
-        // Calls that one answer wakes may have different tokens, or be dropped one by one.
+        // Calls that resume after the same response may have different tokens, or be dropped
+        // individually.
         const sendShared = (all: Jobs, hasWaited: boolean) =>
           hasWaited ? this.#batches.send(all, send) : this.#batches.join(all, send);
         return caller.addOrder.run(name, options.group, { options, jobs, sendAlone, sendShared });

@@ -1,6 +1,8 @@
 /** Recognises objects with private fields, which no reflection shows, by their class's source. */
 
-/** A use of a private field, also of one that is compiled or in a WeakMap. A call has no data. */
+/**
+ * Matches a use of a private field: native, transpiled or in a WeakMap. Method calls do not count.
+ */
 const USE =
   /\bthis\.#[\p{ID_Continue}$]+(?![\p{ID_Continue}$(])|private(?:Field)?Get\w*\)?\(this\b|\.get\(this\)/iu;
 

@@ -1,6 +1,6 @@
 /**
- * An import may leave out a note, but no field that says how long a key lives, how its value is
- * encoded, or where it belongs. Files spell these fields in many ways, so their words count.
+ * An import may drop descriptive metadata, but no field that gives a key's expiry, encoding or
+ * database. Files spell these fields in many ways, so the words in a field's name are matched.
  */
 import { invalid } from "./record.ts";
 
@@ -30,7 +30,7 @@ export function requireHarmless(name: string, value: unknown, isOfCloudflare = f
   const isEncoding = / (?:value ?)?(?:type|format) $/u.test(words) && ENCODING.test(String(value));
   const found = MEANINGS.find(([, pattern]) => pattern.test(isEncoding ? "encoding" : words));
   if (found === undefined) {
-    // Only one level, as in `options.ttl`: deeper fields belong to the data of a note.
+    // Only one level, as in `options.ttl`: deeper fields are the user's own metadata.
     const inner =
       typeof value === "object" && !name.includes(".") ? Object.entries(Object(value)) : [];
     for (const [field, part] of inner) requireHarmless(`${name}.${field}`, part);

@@ -22,7 +22,7 @@ const DECODED =
 const WORD = /^(?!.*AAA)(?:[A-Z]?[a-z\d/]+|[A-Z\d/]+)$/u;
 const UNPRINTABLE = /[^\P{C}\t\n\r]/u;
 
-/** Takes only what an encoder writes, with padding, because many words are base64 otherwise. */
+/** Accepts only canonical, padded base64, because many plain words would match otherwise. */
 export function fromExactBase64(text: string): Uint8Array | undefined {
   const joined = text.replaceAll(/[\r\n]/gu, "");
   const bytes = joined.length % 4 === 0 ? fromBase64(joined) : undefined;
@@ -31,7 +31,7 @@ export function fromExactBase64(text: string): Uint8Array | undefined {
   return joined.endsWith(toBase64(last)) ? bytes : undefined;
 }
 
-/** Words such as `true`, and hexadecimal ids, are base64 too, but of bytes that mean nothing. */
+/** Words such as `true`, and hexadecimal ids, are valid base64 too, but decode to random bytes. */
 function lookOf(text: string, bytes: Uint8Array): Look {
   const decoded = textOrBytes(bytes);
   const isText = typeof decoded === "string" && !UNPRINTABLE.test(decoded) && /\D/u.test(text);

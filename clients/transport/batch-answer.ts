@@ -22,7 +22,7 @@ export interface Line {
 
 interface Listener {
   readonly answered: (line: Line) => void;
-  /** Called for each part of an answer that comes in parts. */
+  /** Called for each chunk of a streamed response. */
   readonly arrived: (bytes: number) => void;
   readonly keepJsonText: ((json: string) => string) | undefined;
 }
@@ -51,7 +51,7 @@ export async function readLines(response: SendResponse, listener: Listener): Pro
   for (let { value } = await reader.read(); value !== undefined; { value } = await reader.read()) {
     listener.arrived(value.length);
     const text = decoder.decode(value, { stream: true });
-    // A long line is searched once, and not again for each of its parts.
+    // A long line is scanned once, and not again for each chunk.
     rest = text.includes("\n") ? take(rest + text) : rest + text;
   }
   return true;

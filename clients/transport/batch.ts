@@ -63,7 +63,7 @@ export class Batch {
   #unsettled = 0;
   #isOnItsWay = false;
   #sentMs: number | undefined = undefined;
-  /** Fires when no call needs the request any more. A lone call with a free slot has none. */
+  /** Aborts the request once no call needs it. Not created for a single call with a free slot. */
   #unwanted: AbortController | undefined = undefined;
   #timerAtMs = Number.POSITIVE_INFINITY;
   #cancelTimer: (() => void) | undefined = undefined;
@@ -166,7 +166,7 @@ export class Batch {
     for (const member of members) if (this.#settles(member)) member.resolve(result);
   }
 
-  /** The call that is most in a hurry decides when the node counts as hanging. */
+  /** The call with the shortest limit on silence decides when the node counts as hanging. */
   #limitsOf(members: readonly Member[]): TryLimits {
     const { limits } = members.reduce(
       (least, { attempt }) =>
@@ -250,7 +250,7 @@ function signed(request: HttpRequest, { authorization }: Attempt): HttpRequest {
   return { ...request, headers: { ...request.headers, authorization } };
 }
 
-/** An attempt that cannot be repeated has no limit on silence, and must not get a neighbour's. */
+/** An attempt that cannot be retried has no limit on silence, so it joins no batch that has one. */
 function areAlike(one: Attempt, other: Attempt): boolean {
   return (
     one.endpoint === other.endpoint &&

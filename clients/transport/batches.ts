@@ -19,7 +19,7 @@ const QUIET_MICROTASKS = 8;
 export interface BatchesParts extends BatchParts {
   readonly token: KvClientOptions["token"];
   readonly mayDrop: boolean;
-  /** Resolves after the input that the event loop has at hand. Only Node.js has it. */
+  /** Resolves after the event loop has handled its pending I/O. Only Node.js has it. */
   readonly nextTurn: (() => Promise<void>) | undefined;
 }
 
@@ -76,7 +76,7 @@ export class Batches implements Sender {
 
   async #run(batch: Batch): Promise<void> {
     const { mayDrop, nextTurn } = this.#parts;
-    // A busy program gets further calls from the other events of this turn.
+    // In a busy program, other events of this pass of the event loop add further calls.
     if (nextTurn !== undefined && !this.#slots.isIdle) await nextTurn();
     else {
       for (let quiet = 0, size = 1; quiet < QUIET_MICROTASKS; quiet += 1) {

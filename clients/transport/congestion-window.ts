@@ -1,6 +1,6 @@
 /**
- * How many writes a client has under way. More of them share the fixed cost of a commit, but all
- * other clients wait behind them. So the window follows the delay of the answers, as in TCP Vegas.
+ * Limits a client's writes in flight. More of them amortise the fixed cost of a commit, but all
+ * other clients wait behind them. So the window follows the latency, as in TCP Vegas.
  */
 import type { ClientClock } from "../clock.ts";
 

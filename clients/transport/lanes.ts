@@ -16,8 +16,9 @@ export interface Lane {
 /**
  * - `any-node`: reads that any node can answer, which continue while there is no leader.
  * - `ack`: the calls that end the delivery of a job.
- * - `renewal`: also the releases at the close.
- * - `take-place`, `renew-place`: a client may have thousands of places at locks.
+ * - `renewal`: renewals, and the releases when the client closes.
+ * - `take-place`, `renew-place`: joining a lock's wait queue, and staying in it. A client may wait
+ *   for thousands of locks.
  */
 export type LaneName =
   | "read"
@@ -29,8 +30,8 @@ export type LaneName =
   | "renew-place";
 
 /**
- * The short calls that a lane has under way. Those with a session fit into its window together
- * with the long writes, so a burst leaves sequence numbers for acknowledgements and renewals.
+ * The most short calls in flight per lane. Together with the long writes, they fit into the
+ * session's window of sequence numbers, so a burst leaves some for acknowledgements and renewals.
  */
 const SHORT_CALLS_MAX = { read: 1_024, write: 768, ack: 96, renewal: 48 } as const;
 

@@ -84,10 +84,10 @@ function checkPromises(promised: HardState, rebuild: Rebuild, base: LogStart): v
   const { hardState, isRecovering } = rebuild;
   assert(hardState.term >= promised.term, "a term never goes back");
   if (!isRecovering) return;
-  assert(hardState.term > promised.term, "a cut log is of a term without promises");
-  assert(hardState.vote === 0, "a node with a cut log has not voted");
+  assert(hardState.term > promised.term, "truncating the log requires a term above the stored one");
+  assert(hardState.vote === 0, "truncating the log requires a term without a vote");
   const isCertain = hardState.commitIndex <= base.index;
-  assert(isCertain, "of a cut log only what the snapshot covers is known committed");
+  assert(isCertain, "the commit index of a truncated log must not exceed the snapshot's");
 }
 
 interface Snapshots {

@@ -40,8 +40,8 @@ import type { Answering, PlainResponse } from "./response/answer.ts";
 import { commandRefusedResponse, writeFailedResponse } from "./response/error-response.ts";
 
 /**
- * A worker needs the failed conditions of a job's transaction. That has no `else`, so it has
- * changed nothing, and could as well have come at the moment of a later read of its conditions.
+ * A worker needs the failed conditions of a job's transaction. Without an `else`, a failed
+ * transaction has changed nothing, so it can be linearized at a later read of its conditions.
  */
 export function namingConditions(
   { gateway }: Pick<WriteCall, "gateway">,
@@ -137,9 +137,9 @@ function meetsCollection(deletion: Deletion, { withCollections, revision }: KvRe
 type RateCall = RateLimitOperation<ByteString>;
 
 /**
- * A transaction has two branches, and a call has three ends: it opens a window, counts in one,
- * or is refused. So a first transaction opens an empty window, which may happen again in a retry,
- * and shows what the keys have. The second one counts, and has the session.
+ * A transaction has two branches, but a call has three outcomes: it opens a window, counts in one,
+ * or is refused. So a first transaction opens an empty window, which a retry may repeat, and reads
+ * both keys. The second one counts the call, and carries the session.
  */
 export async function rateLimitAtLevel13(
   { gateway, query }: WriteCall,

@@ -8,7 +8,7 @@ import { encodeOperation } from "../2-commands/command/wide-command.ts";
 import type { Collections } from "../3-execution/collections/collections.ts";
 import { viewOfQueue } from "../3-execution/queues/limited-view.ts";
 
-/** What one tick of a leader may do. */
+/** The limit on the work in one tick of a leader. */
 const PER_TICK = { heads: 200, queues: 20, commands: 2 } as const;
 
 export function tidyingCommands(collections: Collections, time: number): readonly Uint8Array[] {

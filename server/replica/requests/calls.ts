@@ -1,15 +1,16 @@
 /**
- * Calls: commands that the leader carries out itself, such as scripts. It runs them on its newest
- * state, and the log gets only what they did, with the condition that what they saw is unchanged.
+ * Calls: commands that the leader executes itself, such as scripts. It runs them on its newest
+ * state, and logs only their effects, on the condition that what they read is unchanged.
  *
- * - The calls that wait run together, and see what the others did. The next ones run when the
- *   effects of these are applied, so nothing is guessed.
- * - If something changed in between, nothing was done, and they run again. The second time, other
- *   writes wait until everything in the log is applied, so that nothing can change any more.
- * - A call that needs more than a few milliseconds has done nothing, and joins the long commands
- *   (long-commands.ts). In its turn it runs alone, as long work.
- * - Other commands that need the state after everything in the log wait in the same queue, so that
- *   no kind starves: those for dry-runs.ts, and those that may lack room beside a cache.
+ * - Pending calls run as one batch and see each other's writes. The next batch waits until this one
+ *   is applied, so no call reads speculative state.
+ * - After a conflict, the effects are not applied, and the calls run again. For that second
+ *   attempt, other writes are held until the whole log is applied, so no further conflict is
+ *   possible.
+ * - A call that needs more than a few milliseconds is aborted without effect, and is queued with
+ *   the long commands (long-commands.ts). It then runs alone, as long work.
+ * - Other commands that need the whole log applied wait in the same queue, so that no kind starves:
+ *   those for dry-runs.ts, and those that may lack room beside a cache.
  */
 
 import { assert } from "../../../raft/index.ts";

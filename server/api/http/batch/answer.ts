@@ -1,8 +1,8 @@
 /**
- * The answer to a batch: one line of JSON for each call. Usually all calls end together, and the
- * answer is one short text. Otherwise it is a stream, so that no call waits for a slow neighbour.
+ * The response to a batch: one line of JSON for each call. Usually all calls end together, and the
+ * response is one short text. Otherwise it is streamed, so that a slow call delays no other.
  *
- * Invariant: an answer whose values exceed LARGE_BYTES has room in the account of memory.
+ * Invariant: a response whose values exceed LARGE_BYTES has reserved them in the memory account.
  */
 import { BATCH_TYPE, LIMITS } from "../../../../clients/contract.ts";
 import type { Timer } from "../../../../raft/index.ts";
@@ -112,7 +112,7 @@ export class BatchAnswer implements AnswerRoom {
             return true;
           });
         };
-        // A large result that was given up leaves its line incomplete, which the client notices.
+        // A large result that was aborted leaves its line incomplete, which the client notices.
         this.#pieces.next().then(give, () => give({ done: true, value: undefined }));
       },
       ended: () => {

@@ -26,7 +26,7 @@ import { Fields } from "../transactions/fields.ts";
 import { guardsOf, unconditionalHeaders } from "./conditions.ts";
 import { runWrite } from "./write.ts";
 
-/** Clients of release 2.0.0 name the label in the same way. */
+/** Of the key that stores the window's length. Clients of release 2.0.0 use the same suffix. */
 const LABEL_SUFFIX = "\0window";
 const KEY_BYTES_MAX = LIMITS.keyBytesMax - LABEL_SUFFIX.length;
 /** JSON may take six bytes for each byte of a key. */
@@ -72,7 +72,7 @@ rateLimitRoutes.addAccelerated(
     const guards = guardsOf(call);
     const complete = completingRate(gateway, operation);
     const run = (command: Uint8Array) => runWrite(call, command, { key: "", complete });
-    // `GET /v1/requests/{key}` could not show a result of level 13, so that header must wait.
+    // `GET /v1/requests/{key}` cannot show a level-13 result, so Idempotency-Key needs level 14.
     return featuresAt(gateway.reader.featureLevel).hasRateLimits || guards.requestKey !== undefined
       ? run(encodeOperation(operation, guards))
       : rateLimitAtLevel13(call, operation, guards, run);

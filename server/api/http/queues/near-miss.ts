@@ -14,7 +14,7 @@ import { afterRead } from "./after-read.ts";
 
 const NEAR_MISS = new RegExp(`^/v1/queues/.*/(${JOB_ACTIONS.join("|")}|)$`, "u");
 
-/** Returns what to write instead, if the path of an add looks like a slip. */
+/** Returns the path to suggest instead, if the path of an add looks like a mistake. */
 export function nearMissIn({ target }: RequestView): string | undefined {
   const action = NEAR_MISS.exec(pathOf(target))?.[1];
   if (action === undefined) return undefined;

@@ -29,7 +29,7 @@ export interface PlannedPop {
   readonly key: ByteString;
   /** As in giving-back.ts. */
   readonly expiresAt: number;
-  /** It neither waits nor has another key to try, so "nothing" is its reply. */
+  /** The pop neither blocks nor has another key to try, so an empty result is its final reply. */
   readonly mayFindNothing: boolean;
 }
 
@@ -47,7 +47,7 @@ interface Expected {
   expiresAt: number;
 }
 
-/** Returns nothing unless a pop has company. Asks for no command behind one that will wait. */
+/** Returns nothing unless a pop can share its run. Looks no further than a pop that will block. */
 export function planTakeRun(
   commandAt: CommandAt,
   reader: KvReader,
@@ -107,7 +107,7 @@ class Plan {
     const found = this.#expect(key);
     const taken = Math.min(count, found.length);
     if (found.of !== of || taken * found.elementBytes > POP_BYTES_MAX) return undefined;
-    // Clients that are already blocked come first, which only a lone pop can see to.
+    // Clients that are already blocked have priority, which only an unbatched pop enforces.
     if (this.#waiting.hasWaiters(key, of)) return undefined;
     for (const earlier of keys.slice(0, at)) this.#require(earlier, false);
     const operation = action.operation(key);

@@ -33,14 +33,14 @@ type Executed = Planned & { readonly result: StepResult };
 
 export class TakeRuns {
   readonly #parts: TakeRunParts;
-  /** How many of the next pops go alone, because a run has achieved nothing. */
+  /** How many of the next pops are sent unbatched, because a run has executed no command. */
   #aloneLeft = 0;
 
   constructor(parts: TakeRunParts) {
     this.#parts = parts;
   }
 
-  /** Returns nothing if the next commands must take their usual way. */
+  /** Returns nothing if the next commands must be executed unbatched. */
   plan(commandAt: CommandAt): readonly Planned[] {
     const { store, waiting } = this.#parts;
     if (this.#aloneLeft === 0) return planTakeRun(commandAt, store.reader, waiting);
@@ -68,13 +68,13 @@ export class TakeRuns {
     const result = outcome.kind === "applied" ? outcome.result : undefined;
     const executed = executedOf(run, result?.kind === "run" ? result.results : []);
     if (executed.length === 0) {
-      // A refusal may concern only some commands, and would meet each shorter run again.
+      // A refusal may concern only some commands, and would recur for each shorter run.
       const isPassing = result?.kind === "run" || (result?.kind === "deferred" && !result.isLong);
       this.#aloneLeft = isPassing ? 1 : run.length;
     }
     const answered = answerableOf(executed, client.presence());
     for (const one of executed.slice(0, answered)) answer(one, client.reply);
-    // The element that was taken first must end up outermost.
+    // Push back in reverse order, which restores the original order of the elements.
     for (const one of executed.slice(answered).reverse()) this.#giveBack(one);
     client.done(executed.length, answered < executed.length);
   }

@@ -1,6 +1,7 @@
 /**
- * Holds the messages for this node's subscribers while the node lacks a change of rights that
- * another node has named. Messages bypass the log, so they could otherwise overtake a revocation.
+ * Buffers the messages for this node's subscribers until the node has applied a change of rights
+ * that another node has announced. Messages bypass the log, so they could otherwise overtake a
+ * revocation.
  */
 import type { Clock, Timer } from "../../../../raft/index.ts";
 import { isOver } from "../../../replica/outcome.ts";
@@ -8,7 +9,7 @@ import { READ_OF_NO_KEYS } from "../../due/shown.ts";
 import type { NodeGateway } from "../../gateway.ts";
 import { RESP_LIMITS } from "../limits.ts";
 
-/** A node that is behind for this long may be cut off, so its subscribers should look elsewhere. */
+/** A node that lags for this long may be partitioned, so its subscribers should fail over. */
 const TIMEOUT_MS = 5_000;
 const READ_AGAIN_MS = 100;
 
@@ -31,7 +32,7 @@ export class RightsWait {
     this.#parts = parts;
   }
 
-  /** No rights that this node knows have changed after this revision; 0 if nobody needs rights. */
+  /** The revision of the last change of rights on this node, or later; 0 if tokens are off. */
   get revision(): number {
     const { system } = this.#parts.gateway.reader;
     return system.needsTokens ? system.version : 0;

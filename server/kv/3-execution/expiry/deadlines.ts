@@ -40,7 +40,7 @@ export class Deadlines implements EndingRecords, DueIndex {
   #counted: Pick<NumberedKeys, "size"> | undefined;
   #count = 0;
   readonly #countByLease = new Map<Int64, number>();
-  /** What the long keys of a lease weigh beyond their number. */
+  /** Per lease: key weight minus key count. A key weighs 1 per KiB, rounded up. */
   readonly #surplusByLease = new Map<Int64, number>();
   /** Cached. Infinity if nothing expires; undefined if it must be computed again. */
   #next: number | undefined = Number.POSITIVE_INFINITY;

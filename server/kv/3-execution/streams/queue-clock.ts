@@ -31,7 +31,7 @@ export function delayUntil(group: OpenGroup, atMs: number, { time, wallMs }: Str
   return Math.min(atMs - offsetMs - time, LIMITS.ttlMsMax);
 }
 
-/** Lets an import give jobs dates from before the cluster began, unless times are stored yet. */
+/** Lets an import give jobs dates before the cluster's start, unless the queue has stored times. */
 export function allowEarlyDates(stream: OpenStream, group: OpenGroup): void {
   const { clock = NEW_CLOCK } = group.state;
   if (clock.leadMs > 0 || stream.state.hasLanes) return;
@@ -42,8 +42,9 @@ export function allowEarlyDates(stream: OpenStream, group: OpenGroup): void {
 }
 
 /**
- * Notes that the unread entries are there by now, once those of the last such note are gone. So the
- * oldest job has an age whatever its id says. Returns whether the group must be saved.
+ * Records the newest id with the present time, once the unread entries up to the previous such mark
+ * are gone. That gives the oldest job a minimum age, whatever its id says. Returns whether the
+ * group must be saved.
  */
 export function dateBacklog(stream: OpenStream, group: OpenGroup, time: number): boolean {
   const { clock = NEW_CLOCK, last } = group.state;

@@ -1,10 +1,10 @@
-/** Lets a condition compare a text with what a stored JSON string says, without its quotes. */
+/** Lets a condition compare a text with the decoded content of a stored JSON string. */
 import { parseJson } from "../../../platform/json.ts";
 import { type ByteRange, lengthOf, wholeOf } from "../../1-store/bytes/byte-range.ts";
 import type { StoredRecord } from "../../1-store/records/record-store.ts";
 
 const QUOTE = 0x22;
-/** The longest spelling of one byte, as in \u0041. */
+/** The longest escape sequence for one byte, as in \u0041. */
 const ESCAPE_BYTES = 6;
 /** Room for white space before the string, and for a character that is cut. */
 const SPARE_BYTES = 128;

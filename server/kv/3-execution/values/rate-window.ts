@@ -69,7 +69,7 @@ export function allows({ count }: Window, { limit, cost }: RateRule): boolean {
   return count <= limit - cost;
 }
 
-/** Returns the result of a call that has left the window like this. */
+/** Returns the result of a call, from the window's state after it. */
 export function rateResult(
   allowed: boolean,
   { count, counter }: Omit<Window, "isLabelled">,
@@ -83,7 +83,7 @@ export function rateResult(
   return { kind: "rate", allowed, remaining, resetMs, counterRevision: counter?.revision ?? 0 };
 }
 
-/** The result of a repeated call whose numbers are lost or secret. It promises no further call. */
+/** The result of a retry whose numbers are forgotten or may not be shown: no calls remain. */
 export function bareRateResult(allowed: boolean): RateResult {
   return { kind: "rate", allowed, remaining: 0, resetMs: 1, counterRevision: 0 };
 }
