@@ -1,7 +1,21 @@
 /**
- * Checks the invariants of docs/design/queues.md on one queue, for random tests and the
- * simulator. It keeps a list of jobs, and searches it for every question. It does not predict which
- * lane is served: it judges each result, and the state after it.
+ * Checks the invariants of one queue (docs/design/queues.md), for random tests and the simulator.
+ * It keeps a list of jobs, and searches it for every question. It does not predict which lane is
+ * served: it judges each result, and the state after it.
+ *
+ * - No claim exceeds a concurrency, and no window of cluster time exceeds a rate. A pause allows no
+ *   claims.
+ * - While a lane is eligible, no other is served twice.
+ * - An ordered lane starts nothing else while its started job exists.
+ * - `nextStart` has come exactly if a claim would make progress.
+ * - A cancellation counts its jobs, which are then neither delivered nor committed.
+ * - The index matches the entries after any command or snapshot.
+ * - Empty lanes without settings leave no records, once their window has passed and later writes
+ *   have swept.
+ * - A plain queue has no further records.
+ * - A job keeps its date and its age, and an ordered lane starts the job that was due first.
+ * - No quota refuses a pause of jobs, or the removal of a limit.
+ * - A dead letter keeps its first id, and an origin ends with its job.
  */
 import assert from "node:assert/strict";
 import { splitLane } from "../../../2-commands/command/job-lane.ts";
