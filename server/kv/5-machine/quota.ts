@@ -4,6 +4,15 @@
  *
  * With a cache, a write is refused only if it would not fit after the evictions that are due. Until
  * then it may have to wait (docs/design/kv.md#eviction).
+ *
+ * Reclaimable are the excess of caches, the elements of evicted Redis types, and the parts of a
+ * long command. For a write that does not fit, the first true line decides:
+ *
+ * - It would not fit even without the reclaimable bytes: it is refused.
+ * - It adds to a cache, and fits only without them: it waits for evictions.
+ * - It fits, but not beside the writes in flight: it waits with the calls until the log is applied,
+ *   and is decided again.
+ * - Otherwise it is proposed, although the state may exceed the limit until the evictions are done.
  */
 import type { KvStateMachine } from "./kv-state-machine.ts";
 

@@ -8,6 +8,22 @@
  *   itself in the next epoch.
  * - Only a ready node counts the silence of others, so a node that is cut off chooses nothing.
  * - Such a node may not learn that the Sentinels have left it, so each node also judges itself.
+ *
+ * Which Sentinels each library asks, which it subscribes to, and what makes it move:
+ *
+ * - Jedis asks all, and the last answer holds; subscribes to all; moves on `+switch-master`.
+ * - Redisson asks a random one every second; subscribes to none; moves on each different answer.
+ * - StackExchange.Redis asks all, and takes the first answer; moves on `+switch-master`, or a
+ *   closed connection.
+ * - ioredis asks the first that answers; subscribes to all with `failoverDetector`; moves on any
+ *   `+switch-master`, or a closed connection.
+ * - redis-py and Ruby's redis-client ask the first that answers; subscribe to none; move on a
+ *   closed connection.
+ * - node-redis asks the first that answers, without a timeout; subscribes to it; moves on `+sdown`.
+ * - go-redis and rueidis ask the one that has answered before; subscribe to it; move on
+ *   `+switch-master`.
+ * - Lettuce asks the first that accepts its connection; moves on a closed connection. With
+ *   `readFrom`, it subscribes to all, and moves 5 s after `+switch-master`.
  */
 import type { Clock, Timer } from "../../../../raft/index.ts";
 import type { HostPort } from "../../../platform/address.ts";

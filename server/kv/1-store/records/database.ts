@@ -3,6 +3,13 @@
  * Any other key begins with a mark, a character above 255, so no client can send the mark, and keys
  * sort by database first. The mark is never stored: a `ByteRange` has the number beside the bytes
  * of the name.
+ *
+ * A key of database 3 is represented like this:
+ *
+ * - in the log: 3 in the five high bits of the key's length, in a command with the flag of level 6;
+ * - in the store: its name, in the stores of database 3 for values and for heads;
+ * - in a snapshot: its name, in the four sections of database 3;
+ * - in the state's hash: the hash of the record with its name, multiplied by 2 * 3 + 1.
  */
 import { LIMITS } from "../../../../clients/contract.ts";
 import type { ByteString } from "./record.ts";

@@ -2,6 +2,9 @@
  * Reads the lanes of a queue, and computes when their jobs may start (docs/design/queues.md).
  * Running jobs are the claims and the kept slots whose deadline has not come, and the jobs of Redis
  * consumers until a claim takes them over. So a slot cannot leak.
+ *
+ * A queue with only limits of its own has no index of lanes. The first grouped job, or setting for
+ * groups, begins one. A grouped job that XADD or an import has added does so when a claim meets it.
  */
 import { assert } from "../../../../raft/index.ts";
 import { type ByteRange, lengthOf } from "../../1-store/bytes/byte-range.ts";
