@@ -48,14 +48,33 @@ export abstract class KvClientError extends Error {
   }
 }
 
+interface RefusalDetails extends ErrorDetails {
+  readonly index?: string | undefined;
+  readonly collection?: string | undefined;
+  readonly keys?: readonly (string | Uint8Array)[] | undefined;
+}
+
 /** A server refused the request, and would refuse it again. */
 export class RefusedError extends KvClientError {
   override readonly name = "RefusedError";
   readonly code: ErrorCode;
+  /**
+   * The index that has caused the refusal. If the call's collection was given that index, this is
+   * its name there, such as "byMail". Otherwise it is the cluster's, such as "users.byMail".
+   */
+  declare readonly index?: string;
+  /** The name of the collection that was given `index`. */
+  declare readonly collection?: string;
+  /** Some of the keys at which the build of `index` has failed. */
+  declare readonly keys?: readonly (string | Uint8Array)[];
 
-  constructor(code: ErrorCode, message: string, details: ErrorDetails) {
+  constructor(code: ErrorCode, message: string, details: RefusalDetails) {
     super(message, details);
     this.code = code;
+    // Other errors are printed without these fields.
+    if (details.index !== undefined) this.index = details.index;
+    if (details.collection !== undefined) this.collection = details.collection;
+    if (details.keys !== undefined) this.keys = details.keys;
   }
 }
 

@@ -6,7 +6,7 @@ import type { Request } from "./requester.ts";
 /** A batch has room for at least three such calls. */
 const CALL_LENGTH_MAX = 8 * 1024;
 /** The routes that a node allows in a batch, without the claims of jobs. */
-const OF_DATA = /^\/v1\/(?:kv(?:\/|\?key=)|txn\b|rate-limit\b)/u;
+const OF_DATA = /^\/v1\/(?:kv(?:\/|\?key=)|txn\b|rate-limit\b|indexes\/[^/?]+\/query\b)/u;
 const OF_HOLDERS =
   /^\/v1\/(?:locks\/|leases\b|queues\/[^/?]+(?:\/ack|\/renew)?(?:\?|$)|jobs\/[^/?]+\/release\b)/u;
 

@@ -8,7 +8,7 @@ import type { Operation } from "./operation.ts";
 export class FirstReads {
   readonly #heartbeats: Heartbeats;
   /** The waiters of each read. As in `SharedWork`, each call waits for a promise of its own. */
-  readonly #reads = new Set<Set<() => void>>();
+  readonly #reads = new Map<Set<() => void>, Operation | undefined>();
 
   constructor(heartbeats: Heartbeats) {
     this.#heartbeats = heartbeats;
@@ -18,18 +18,23 @@ export class FirstReads {
     return this.#reads.size === 0;
   }
 
-  run<Result>(read: () => Promise<Result>): Promise<Result> {
+  /**
+   * The last failure of `own`, the read's operation, explains the timeout of a waiting call. `free`
+   * is called when the read has ended or was dropped.
+   */
+  run<Result>(read: () => Promise<Result>, own?: Operation, free?: () => void): Promise<Result> {
     const waiters = new Set<() => void>();
-    this.#reads.add(waiters);
+    this.#reads.set(waiters, own);
     return this.#heartbeats.own(read, () => {
       this.#reads.delete(waiters);
+      free?.();
       for (const wake of waiters) wake();
     });
   }
 
   /** Waits for the reads that are under way now, within the time limit of the operation. */
   async passed(operation: Operation): Promise<void> {
-    for (const waiters of [...this.#reads]) {
+    for (const [waiters, own] of [...this.#reads]) {
       if (!this.#reads.has(waiters)) continue;
       operation.check();
       let wake = (): void => {};
@@ -38,7 +43,7 @@ export class FirstReads {
       });
       waiters.add(wake);
       await this.#heartbeats.own(
-        () => operation.wait(ended),
+        () => operation.wait(ended, own),
         () => waiters.delete(wake),
       );
     }

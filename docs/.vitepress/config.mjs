@@ -16,6 +16,7 @@ const PARTS = {
   Start: ["index", "install"],
   Use: [
     "client",
+    "indexes",
     "recipes",
     "queues",
     "cache",

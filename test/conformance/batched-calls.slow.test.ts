@@ -40,7 +40,8 @@ async function run(name: string, row: Row, rights: Rights, batch: boolean): Prom
   const { kv, store } = client;
   await fill(store);
   await row.before?.(store);
-  const ownerOf = () => client.settleLoading(Promise.resolve(OWNERS[ownerName]?.(kv)));
+  const ownerOf = () =>
+    client.settleLoading(Promise.resolve((row.owner ?? OWNERS[ownerName])?.(kv)));
   // The two owners of a lock need two locks.
   const first = await ownerOf();
   const owners = [first, ownerName === "lock" ? await kv.elect("other") : await ownerOf()];

@@ -24,6 +24,8 @@ const PAGED = { ...CALL, pageLimit: 1 };
 const IDS = times(101).map((at) => `1-${at}`);
 const MEMBER = { peerAddress: "n2:7002", clientAddress: "n2:8002" };
 const ROLES = [{ prefix: "a/", may: ["read"] }];
+const peopleOf = (kv: KvClient) =>
+  kv.collection("people", undefined, { indexes: { byMail: { on: ["mail"], unique: true } } });
 const ITEMS = new KvClient({ endpoints: "n1:8001" }).collection("items");
 
 export async function fill(store: KvClient): Promise<void> {
@@ -66,6 +68,8 @@ export const OWNERS: Readonly<Record<string, (kv: KvClient) => unknown>> = {
 
 export interface Row {
   readonly args: readonly unknown[];
+  /** Replaces the object in `OWNERS`. */
+  readonly owner?: (kv: KvClient) => unknown;
   readonly before?: (store: KvClient) => Promise<unknown>;
   /** Uses the result in a way that needs the arguments. */
   readonly after?: (result: never, client: ObservedClient) => Promise<unknown>;
@@ -75,6 +79,12 @@ export interface Row {
 
 const row = (...args: readonly unknown[]): Row => ({ args });
 const refused = (...args: readonly unknown[]): Row => ({ args, isRefused: true });
+
+const ofIndex = (...args: readonly unknown[]): Row => ({
+  args,
+  before: (store) => peopleOf(store).createIndexes(),
+});
+const ofItems = (...args: readonly unknown[]): Row => ({ ...ofIndex(...args), owner: peopleOf });
 
 async function* file(): AsyncGenerator<string> {
   yield "key,value\nimported,1\n";
@@ -142,6 +152,11 @@ export const ROWS: Readonly<Record<string, Row | readonly Row[]>> = {
   "admin.freeBytes": refused(CALL),
   "admin.setQuota": row("a/", { keysMax: 1 }, { ...CALL, db: 1 }),
   "admin.countCollections": row({ ...CALL, prefix: PREFIX }),
+  "admin.indexes": row(CALL),
+  "admin.createIndex": row("byAge", { prefix: "people/", on: ["age"] }, CALL),
+  "admin.dropIndex": ofIndex("people.byMail", CALL),
+  "admin.queryIndex": ofIndex("people.byMail", ["a"], { ...CALL, limit: 1 }),
+  "admin.countIndex": ofIndex("people.byMail", [], { ...CALL, start: "a" }),
   "admin.backups": row(CALL),
   "admin.noteBackup": row("disk", { everyMs: 60_000, failure: "full" }, CALL),
   "admin.clients": refused(CALL),
@@ -162,9 +177,16 @@ export const ROWS: Readonly<Record<string, Row | readonly Row[]>> = {
 
   "collection.get": row("first", CALL),
   "collection.getMany": row(["first"], CALL),
-  "collection.put": row("first", JSON_VALUE, LEASED),
+  "collection.put": [row("first", JSON_VALUE, LEASED), ofItems("ann", { mail: "a" }, LEASED)],
   "collection.delete": row("first", GUARDED),
-  "collection.update": row("first", () => 2, LEASED),
+  "collection.update": [
+    row("first", () => 2, LEASED),
+    ofItems("ann", () => ({ mail: "a" }), LEASED),
+  ],
+  "collection.createIndexes": { args: [CALL], owner: peopleOf },
+  "collection.getBy": ofItems("byMail", "a", CALL),
+  "collection.list": [row({ ...CALL, limit: 1 }), ofItems("byMail", ["a"], { ...CALL, limit: 1 })],
+  "collection.count": ofItems("byMail", [], { ...CALL, start: "a" }),
   "collection.items": row(PAGED),
   "collection.watch": row({ snapshot: true }),
 

@@ -61,6 +61,10 @@ const FILE = {
 const ARGUMENTS: readonly (readonly [RegExp, ...unknown[]])[] = [
   [/\.putItem$/u, ITEMS, "k", 2],
   [/\.deleteItem$/u, ITEMS, "k"],
+  [/\.createIndex$/u, "i", { prefix: "c/", on: ["f"] }],
+  [/\.dropIndex$/u, "i"],
+  [/\.getBy$/u, "i", 1],
+  [/\.(queryIndex|countIndex)$|^collection\.count$/u, "i", []],
   [/^collection\.(get|delete)$/u, "k"],
   [/^collection\.update$/u, "k", () => 2],
   [/^(kv|txn)\.(get|getJson|getBytes|delete|history|elements|elect|counter)$/u, "c/k"],
@@ -87,12 +91,18 @@ const OF_QUEUES = /queue/u;
 async function observedClient(): Promise<{ kv: KvClient; requests: unknown[] }> {
   const store = openKv(":memory:");
   await store.putJson("c/k", 1, { ttl: "1h" });
+  const indexes = [
+    { name: "c.i", prefix: "c/", on: ["f"], unique: true, optional: false, state: "ready" },
+  ];
   const requests: unknown[] = [];
   const kv = new KvClient({
     endpoints: store.endpoints,
     session: false,
     random: () => 0,
     fetch: async (url, { method, headers, body }) => {
+      // A query is sent only once its collection has seen its index, which it then remembers.
+      if (method === "GET" && new URL(url).pathname === "/v1/indexes")
+        return Response.json({ indexes }, await store.fetch(url));
       requests.push([method, url, headers, body]);
       // A watch first reads its revision.
       if (body === '{"then":[]}') return store.fetch(url, { method, headers, body });

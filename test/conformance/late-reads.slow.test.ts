@@ -102,7 +102,8 @@ async function lateReadsOf(name: string, given: Row, kinds: Set<string>): Promis
   const sent: string[] = [];
   const client = await retryingClient(sent);
   await given.before?.(client.store);
-  const owner = Object(await client.settleLoading(Promise.resolve(OWNERS[ownerName]?.(client.kv))));
+  const { owner: ownerOf = OWNERS[ownerName] } = given;
+  const owner = Object(await client.settleLoading(Promise.resolve(ownerOf?.(client.kv))));
   const loan = new Loan();
   const args = given.args.map((arg, at) => loan.lend(arg, `argument ${at + 1}`));
   const returned: unknown = owner[membersOf(owner).get(method) ?? assert.fail(name)](...args);

@@ -13,6 +13,7 @@ import {
   UnrecoverableError,
   type WatchEvent,
 } from "../../clients/index.ts";
+import { indexes } from "./indexes.ts";
 import { jobGroups } from "./job-groups.ts";
 
 export interface Subject {
@@ -42,6 +43,7 @@ export function conformance(subject: () => Subject): void {
   redisCommands(subject);
   services(subject);
   jobGroups(subject);
+  indexes(subject);
 }
 
 function services(subject: () => Subject): void {

@@ -22,6 +22,10 @@ const FILE = {
 const ARGUMENTS: readonly (readonly [RegExp, ...unknown[]])[] = [
   [/\.putItem$/u, ITEMS, "k", 2, {}],
   [/\.deleteItem$/u, ITEMS, "k"],
+  [/\.createIndex$/u, "i", { prefix: "i/", on: ["f"] }, {}],
+  [/\.dropIndex$/u, "i", {}],
+  [/\.getBy$/u, "i", 1, {}],
+  [/\.(queryIndex|countIndex)$|^collection\.count$/u, "i", [], {}],
   [/\.ifItem$/u, ITEMS, "k", { revision: 1 }],
   [/^txn\.if$/u, "k", "version", "=", 1],
   [/^txn\.(ifRevision|add)$/u, "k", 1],

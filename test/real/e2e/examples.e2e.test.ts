@@ -19,6 +19,8 @@ const GIVEN = `
   type Transaction = import("raft-kv/client").Transaction;
   declare const MyEngine: new () => import("raft-kv/engine").Engine;
   declare const test: typeof import("node:test").test;
+  declare const person: import("zod").ZodObject<{ email: import("zod").ZodString }>;
+  declare const withPlan: import("zod").ZodType<{ plan: string }, { plan?: string }>;
   declare const endpoints: string[];
   declare const cert: string, key: string, ca: string;
   declare const id: number, cents: number, address: string, token: string, user: string;
