@@ -20,6 +20,7 @@ import { timeMs } from "./durations.ts";
 import { globalFetch, ownFetch } from "./fetches.ts";
 import { commandMeant, optionMeant } from "./habits.ts";
 import { helpText } from "./help.ts";
+import { index } from "./indexes.ts";
 import { member, transfer } from "./members.ts";
 import { OutputError, write } from "./output.ts";
 import { diff, undo } from "./past.ts";
@@ -57,6 +58,7 @@ const RUNS: Readonly<Record<CommandName, Run>> = {
   token,
   role,
   queue,
+  index,
   quota,
   settings,
   member,

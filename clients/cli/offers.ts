@@ -8,6 +8,7 @@ import type { KvClient } from "../kv-client.ts";
 import type { OptionTexts } from "./commands.ts";
 import { COMMANDS, COMMON_OPTIONS, isClientCommand, namesOf, optionOf } from "./commands.ts";
 import type { Offer, OtherCommand } from "./context.ts";
+import { INDEX_ACTIONS } from "./indexes.ts";
 import { MEMBER_ACTIONS } from "./members.ts";
 import { typedPrefix } from "./text.ts";
 import { FINISH } from "./upgrade.ts";
@@ -53,7 +54,8 @@ async function allOffers(
   if (isFirst && !typed.startsWith("-")) {
     if (/^\[?(?:KEY|PREFIX)\b/u.test(usage)) return await keysFor(typed, context);
     const words = usage.startsWith("SHELL") ? ["bash", "zsh", "fish"] : [];
-    if (usage.startsWith("ACTION")) words.push(...MEMBER_ACTIONS);
+    if (usage.startsWith("ACTION"))
+      words.push(...(name === "index" ? INDEX_ACTIONS : MEMBER_ACTIONS));
     if (usage === "STEP") words.push(FINISH);
     if (words.length > 0) return words.map((word) => ({ word, summary: "" }));
   }

@@ -1,4 +1,5 @@
 /** The commands for the history: the changes since a revision, and reverting one. */
+import { refusedByIndex } from "../calls/index-calls.ts";
 import type { Transaction } from "../calls/transaction.ts";
 import type { WatchedChange } from "../calls/watch-message.ts";
 import { type KeyRecord, LIMITS } from "../contract.ts";
@@ -174,7 +175,12 @@ async function revert(
   const restored: Before[] = [];
   let written = revision;
   for (const batch of batches) {
-    const step = await restoreLiving(context, batch, revision);
+    const step = await restoreLiving(context, batch, revision).catch((error: unknown) => {
+      if (!(error instanceof KeyRefusedError)) throw error;
+      const most = `${restored.length} of ${restorable.length} keys are as before`;
+      const message = `${error.message}; ${restored.length === 0 ? "nothing changed" : most}`;
+      throw new RefusedError(error.code, message, error);
+    });
     if (step === undefined) {
       const most = `; ${restored.length} of ${restorable.length} keys are as before`;
       return await refuse(`${WRITTEN_SINCE}${restored.length === 0 ? "" : most}`);
@@ -238,7 +244,9 @@ function lifeOf({ entry, lease }: Before): Pick<PutOptions, "lease" | "ttlMs"> {
 async function restoreLiving(context: Context, batch: readonly Before[], before: number) {
   const attempt = async (restored: readonly Before[]) => {
     if (restored.length === 0) return { restored, revision: undefined };
-    const revision = await restore(context, restored, before);
+    const revision = await restore(context, restored, before).catch((error: unknown) => {
+      throw withKey(error, restored);
+    });
     return revision === undefined ? undefined : { restored, revision };
   };
   try {
@@ -247,6 +255,18 @@ async function restoreLiving(context: Context, batch: readonly Before[], before:
     if (!(error instanceof RefusedError && error.code === "NO_SUCH_LEASE")) throw error;
     return await attempt(batch.filter(({ lease }) => lease === undefined));
   }
+}
+
+/** An index refuses the earlier value of the key that the message names. */
+class KeyRefusedError extends RefusedError {}
+
+/** A node numbers the operations, and a batch has one for each key. */
+function withKey(error: unknown, batch: readonly Before[]): unknown {
+  const refusal = refusedByIndex(error);
+  const key = refusal && batch[refusal.at]?.key;
+  if (!(error instanceof RefusedError) || key === undefined) return error;
+  const message = `the earlier value of ${shown(key)} is refused: ${refusal?.why}`;
+  return new KeyRefusedError(error.code, message, error);
 }
 
 function ifUnchanged({ client }: Context, batch: readonly Before[], revision: number): Transaction {
