@@ -104,6 +104,20 @@ test("the lowest unanswered sequence is told as of each try", async () => {
   );
 });
 
+test("the refusal of an index ends the doubt of a lost try, and a node's own does not", async () => {
+  const outcomes = {
+    UNIQUE_VIOLATION: "not_applied",
+    NOT_INDEXABLE: "not_applied",
+    QUOTA_EXCEEDED: "unknown",
+  } as const;
+  for (const code of ["UNIQUE_VIOLATION", "NOT_INDEXABLE", "QUOTA_EXCEEDED"] as const) {
+    const { client, cluster, clock } = harness();
+    failWrites(cluster, "lost-request", failure(code));
+    const error = await clock.settle(rejection(client.put("a", "1")));
+    assert.equal(Object(error).outcome, outcomes[code], code);
+  }
+});
+
 test("a deadline after a try that may have been applied says unknown", async () => {
   const { client, cluster, clock } = harness({ timeoutMs: 500 });
   await client.put("a", "1");

@@ -57,6 +57,11 @@ export class Operation {
     this.#isInDoubt = true;
   }
 
+  /** Marks that no attempt was applied, or ever will be. */
+  endDoubt(): void {
+    this.#isInDoubt = false;
+  }
+
   /** Restarts the time limit. */
   restart(): void {
     this.#deadline = this.#clock.now() + this.#timeoutMs;
