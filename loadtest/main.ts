@@ -19,6 +19,7 @@ const BENCH = comparison(
     "npm run bench -- commands measures the CPU time of each Redis command, beside Redis.\n\n" +
     "npm run bench -- large measures scripts, large commands and BullMQ.\n\n" +
     "npm run bench -- groups measures queues with groups, beside GroupMQ.\n\n" +
+    "npm run bench -- indexes measures indexes on a million items, with both engines.\n\n" +
     "npm run bench -- sizes measures values from 1 KiB to 30 MiB, beside etcd and Redis.\n\n" +
     "npm run bench -- full measures both engines with much data, beside etcd.\n\n" +
     "npm run bench -- footprint measures the memory and idle time of small nodes.\n\n" +
@@ -38,6 +39,7 @@ const OTHERS: Readonly<Record<string, readonly [about: string, load: Load]>> = {
   footprint: ["memory and idle time of small nodes", () => import("./runs/footprint.ts")],
   full: ["full nodes under overwrites, beside etcd", () => import("./runs/full.ts")],
   groups: ["queues with groups, beside GroupMQ", () => import("./runs/large/groups.ts")],
+  indexes: ["indexes on a million items", () => import("./runs/large/indexes.ts")],
   large: ["scripts, large commands and BullMQ, as ratios", () => import("./runs/large/large.ts")],
   restart: ["starts with many keys, beside Redis", () => import("./runs/restart.ts")],
   sizes: ["values of every size, beside etcd and Redis", () => import("./runs/sizes.ts")],
