@@ -128,7 +128,8 @@ export class CollectionIndexes {
   };
 
   #query(name: string, index: unknown, equal: unknown): Query {
-    return { name, index: this.#indexOf(index).name, equal, needs: this.needs, isList: true };
+    const { name: inCluster, ...definition } = this.#indexOf(index);
+    return { name, index: inCluster, equal, definition, needs: this.needs, isList: true };
   }
 
   #indexOf(name: unknown): NamedIndex {

@@ -33,6 +33,8 @@ export const INDEXES = `${API_PREFIX}/indexes`;
 const POLL_MS_MIN = 20;
 const POLL_MS_MAX = 500;
 
+const NOT_IN_FORCE: readonly string[] = ["NO_SUCH_INDEX", "INDEX_FAILED", "INDEX_CONFLICT"];
+
 const listSchema = object({ indexes: listOf(indexInfoSchema) });
 const pageSchema = object({ items: listOf(recordSchema), cursor: optional(text) });
 
@@ -178,6 +180,8 @@ export async function dropIndex(
 export interface Query extends Pick<Read, "name" | "needs" | "isList"> {
   readonly index: string;
   readonly equal: unknown;
+  /** The name may have got another definition since the client has verified it. */
+  readonly definition?: IndexDefinition;
 }
 
 export async function queryPage(
@@ -203,7 +207,7 @@ export async function queryCount(
 
 async function ask(
   caller: ClusterCaller,
-  { index, equal, ...read }: Query,
+  { index, equal, definition, ...read }: Query,
   { signal, timeoutMs, timeout, ...fields }: Bounds<unknown>,
 ): Promise<unknown> {
   if (!Array.isArray(equal))
@@ -215,12 +219,12 @@ async function ask(
     if (bound in fields) requireValue(`${bound}, unless it is left out,`, fields[bound]);
   }
   const path = `${pathOf(index)}/query`;
-  const body = JSON.stringify({ equal, ...fields });
+  const body = JSON.stringify({ equal, definition, ...fields });
   try {
     return (await caller.read({ ...read, path, body }, { signal, timeoutMs, timeout }))?.body;
   } catch (error) {
     // Writes must not go on as if the index were in force.
-    if (error instanceof RefusedError && ["NO_SUCH_INDEX", "INDEX_FAILED"].includes(error.code))
+    if (error instanceof RefusedError && NOT_IN_FORCE.includes(error.code))
       caller.prerequisites.forget();
     throw error;
   }

@@ -33,6 +33,9 @@ test("only fields that are stored as their type says can be indexed", () => {
   kv.collection("a", order, { indexes: { i: { on: ["at"] } } });
   // @ts-expect-error: a bigint.
   kv.collection("a", order, { indexes: { i: { on: ["serial"], optional: true } } });
+  // @ts-expect-error: reads would show the default, and the index null.
+  kv.collection("a", order, { indexes: { i: { on: ["isGift"], optional: true } } });
+  kv.collection("a", order, { indexes: { i: { on: ["state", "note"], optional: true } } });
   // @ts-expect-error: a list.
   kv.collection("a", order, { indexes: { i: { on: ["tags"] } } });
 });

@@ -11,6 +11,17 @@ type Field<Item, Allowed> = unknown extends Item
 
 type Fields<Name> = readonly [Name, ...Name[]];
 
+/** A field with a default is not among these: reads would show the default, and the index null. */
+type MayBeNull<Item> =
+  | Exclude<Field<Item, IndexValue | undefined>, Field<Item, NonNullable<IndexValue>>>
+  | (unknown extends Item ? string : never);
+
+type WithOne<Any, One> =
+  | readonly [One, ...Any[]]
+  | readonly [Any, One, ...Any[]]
+  | readonly [Any, Any, One, ...Any[]]
+  | readonly [...Any[], One];
+
 /** An index on top-level fields that hold a string, a number, a boolean or null. */
 export type Index<Item> = {
   /** No two items may have the same values, unless one of those is null. */
@@ -18,7 +29,7 @@ export type Index<Item> = {
 } & (
   | { readonly on: Fields<Field<Item, IndexValue>>; readonly optional?: false | undefined }
   | {
-      readonly on: Fields<Field<Item, IndexValue | undefined>>;
+      readonly on: WithOne<Field<Item, IndexValue | undefined>, MayBeNull<Item>>;
       /** A missing field counts as null. Without this option, such a write is refused. */
       readonly optional: true;
     }

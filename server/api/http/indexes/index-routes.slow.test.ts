@@ -294,6 +294,11 @@ test("a definition never changes, and each database has its own names", async ()
   assert.equal((await ask("DELETE indexes/a/b.c?db=2")).code, "NO_SUCH_INDEX");
 });
 
+test("a nested path is refused, since a unique index on it would enforce nothing", async () => {
+  const nested = { ...BY_MAIL, on: ["contact.email"], optional: true };
+  assert.match((await ask("PUT indexes/mail", nested)).error.message, /top-level field/u);
+});
+
 test("the number of indexes is limited for each key, and for the cluster", async () => {
   const { indexesMax, indexesPerKeyMax } = INDEX_LIMITS;
   for (let at = 0; at < indexesPerKeyMax; at += 1) await ok(`PUT indexes/u${at}`, BY_MAIL);

@@ -38,6 +38,8 @@ const { indexesMax, indexesPerKeyMax } = INDEX_LIMITS;
 
 const OTHER_DEFINITION =
   "An index of this name has another definition. Declare the new one under another name, or drop this one first.";
+const NO_ROOM =
+  "The entries of this index would exceed the leader's --state-bytes-max. Delete keys, or raise that limit.";
 const TOO_MANY = `A cluster can have ${indexesMax} indexes, and a key ${indexesPerKeyMax}. Drop one first.`;
 
 export const indexRoutes = new Resource("Indexes");
@@ -108,6 +110,8 @@ indexRoutes.add(
     const name = keyIn(query.db, param);
     const changed = await change(c.var, () => declare(gateway.reader, name, body));
     if (changed.kind === "changed") return respond(show(c.var, name));
+    if (changed.kind === "not-applied" && changed.reason === "over-quota")
+      return respond(errorResponse("QUOTA_EXCEEDED", NO_ROOM));
     if (changed.kind !== "decided-not-to") return respond(changeFailed(changed));
     return respond(changed.refusal === "exists" ? show(c.var, name) : changed.refusal);
   },

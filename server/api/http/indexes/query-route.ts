@@ -9,6 +9,7 @@ import {
   type EntryRange,
   type IndexPage,
   type IndexView,
+  indexToValue,
   type KvReader,
   keyIn,
   nameOf,
@@ -44,6 +45,8 @@ const PAGE_BYTES = 256 * 1024;
 const OTHER_CURSOR = badRequest(
   "This cursor is not one of this query. Give the same equal, start, end and reverse with each page.",
 );
+const REDEFINED =
+  "The index was dropped, and declared again with another definition than this query expects.";
 
 /** A query that its index can answer. */
 interface Planned extends EntryRange {
@@ -74,6 +77,7 @@ queryRoutes.addAccelerated(
       "BAD_JSON",
       "NO_SUCH_INDEX",
       "INDEX_BUILDING",
+      "INDEX_CONFLICT",
       "INDEX_FAILED",
       ...READING_KEYS,
     ],
@@ -126,6 +130,8 @@ function plan(call: Call, reader: KvReader, name: ByteString): Planned | PlainRe
   if (index === undefined) return noSuchIndex(name);
   const missing = gateway.guard?.missing(toReadAll(index));
   if (missing !== undefined) return forbidden(missing);
+  if (body.definition && indexToValue(body.definition) !== indexToValue(index.definition))
+    return errorResponse("INDEX_CONFLICT", REDEFINED, { index: textOf(nameOf(name)) });
   const fault = faultOf(body, index.definition.on);
   if (fault !== undefined) return refuse(request, badRequest(fault));
   if (index.progress.state !== "ready") return notReady(index);

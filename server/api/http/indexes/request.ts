@@ -37,13 +37,16 @@ function flagThat(says: string) {
   return z.boolean({ error: "is true or false" }).default(false).describe(says);
 }
 
+const fieldName = textUpTo(fieldNameBytesMax).refine((name) => !name.includes("."), {
+  error: "is the name of a top-level field, without a dot; copy a nested field to the top",
+});
 const ON = `is a list of 1 to ${fieldsMax} different field names`;
 
 export const indexWanted = z
   .strictObject({
     prefix: textUpTo(LIMITS.nameBytesMax).describe("The index covers all values with this prefix."),
     on: z
-      .array(textUpTo(fieldNameBytesMax), { error: ON })
+      .array(fieldName, { error: ON })
       .min(1, { error: ON })
       .max(fieldsMax, { error: ON })
       .refine((fields) => new Set(fields).size === fields.length, { error: ON })
@@ -70,6 +73,9 @@ export const queryWanted = z
       .optional()
       .describe(`The maximum number of items (default ${pageItemsMax}).`),
     cursor: z.string("is a string").optional().describe("That of the same query's last page."),
+    definition: indexWanted
+      .optional()
+      .describe("Refuses the query if the name has got another definition than this one."),
     count: flagThat("Return the number of items."),
   })
   .describe("A query of an index.");

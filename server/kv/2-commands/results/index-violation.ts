@@ -51,7 +51,7 @@ export function violationText({ index, problem, fields }: IndexViolation): ByteS
     case "too-large":
       return `${name} takes values of at most ${INDEX_LIMITS.valueBytesMax} bytes; keep the large part under another prefix`;
     case "missing":
-      return `${name} needs the field ${named}; give it a value or null, or use an index with optional: true`;
+      return `${name} needs the field ${named}; store a value or null in it. Only if a missing field means null, use an index with optional: true`;
     case "not-a-scalar":
       return `${name} needs a number, a boolean, null or a string of valid Unicode in the field ${named}`;
     case "unsafe-number":

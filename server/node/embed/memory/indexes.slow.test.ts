@@ -70,6 +70,18 @@ test("a collection finds, lists and counts items that existed before its indexes
   assert.equal(await users.count("byNick", [null]), 700);
 });
 
+test("a client that has verified an index gets no answer from its successor", async () => {
+  const { kv: store, users } = await indexed();
+  await users.put("ann", ANN);
+  const { kv } = observed(store);
+  assert.equal((await usersOf(kv).getBy("byMail", "ann@x"))?.id, "ann");
+  await store.admin.dropIndex("users.byMail");
+  await store.admin.createIndex("users.byMail", { prefix: "users/", on: ["team"], unique: true });
+  await assert.rejects(usersOf(kv).getBy("byMail", "red"), { code: "INDEX_CONFLICT" });
+  await assert.rejects(usersOf(kv).put("bob", { ...ANN, team: "b" }), { code: "INDEX_CONFLICT" });
+  await kv.close();
+});
+
 test("any collection has pages by id, whose cursor outlasts the history", async () => {
   const kv = openKv(":memory:");
   const notes = kv.collection<number>("notes");
