@@ -1,0 +1,46 @@
+/** A revision counts for all databases, but `diff` and `undo` work in one of them. */
+import { LIMITS } from "../contract.ts";
+import type { Key } from "../encoding/key.ts";
+import { CompactedError, RefusedError } from "../errors.ts";
+import type { KvClient } from "../kv-client.ts";
+import type { Context } from "./context.ts";
+
+/**
+ * Returns the other databases for which `hasChanged` holds. It is asked only about those in which
+ * the prefix may have changed since `revision`, and which the token may read.
+ */
+export async function othersChanged(
+  { client, signal }: Context,
+  { prefix, revision }: { readonly prefix: Key; readonly revision: number },
+  hasChanged: (other: KvClient) => Promise<boolean>,
+): Promise<readonly number[]> {
+  const mayHaveChanged = async (other: KvClient): Promise<boolean> => {
+    try {
+      return !(await other.txn().ifUnchanged({ prefix }, revision).commit({ signal })).succeeded;
+    } catch (error) {
+      if (error instanceof RefusedError && error.code === "FORBIDDEN") return false;
+      if (error instanceof CompactedError) return true;
+      if (error instanceof RefusedError && error.code === "TOO_MANY_KEYS") return true;
+      throw error;
+    }
+  };
+  const changed: number[] = [];
+  for (const db of DATABASES) {
+    const other = client.database(db);
+    if (other !== client && (await mayHaveChanged(other)) && (await hasChanged(other)))
+      changed.push(db);
+  }
+  return changed;
+}
+
+const DATABASES: readonly number[] = Array.from({ length: LIMITS.databases }, (_, db) => db);
+
+export function ownDatabase({ client }: Context): number {
+  return DATABASES.find((db) => client.database(db) === client) ?? 0;
+}
+
+export function databasesText(databases: readonly number[]): string {
+  const all = databases.toSorted((one, other) => one - other);
+  const last = all.pop();
+  return all.length === 0 ? `database ${last}` : `databases ${all.join(", ")} and ${last}`;
+}
