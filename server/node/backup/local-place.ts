@@ -9,7 +9,7 @@ import { hostname } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { errnoOf, NodeFileSystem } from "../../../storage/index.ts";
 import { NAME_PREFIX } from "./names.ts";
-import type { Place, Sink } from "./place.ts";
+import { hasScheme, type Place, type Sink } from "./place.ts";
 
 const PARTIAL = ".partial";
 const PREVIOUS = ".previous";
@@ -37,7 +37,9 @@ export class LocalPlace implements Place {
   }
 
   addressOf(name: string): string {
-    return join(this.#directory, name);
+    const path = join(this.#directory, name);
+    // `join` drops the ./ that marks such a path as local.
+    return hasScheme(path) ? `./${path}` : path;
   }
 
   async create(name: string): Promise<Sink> {

@@ -5,12 +5,17 @@
  * The S3 client is large, so it is loaded at the first use.
  */
 import type { ObjectService, ServiceSettings } from "./objects/object-service.ts";
-import type { Place, Sink } from "./place.ts";
+import { hasScheme, type Place, type Sink } from "./place.ts";
 
 const SCHEME = "s3://";
 
+/** Refuses any other scheme, whose backups would stay on this machine unnoticed. */
 export function isObjectAddress(address: string): boolean {
-  return address.startsWith(SCHEME);
+  if (address.startsWith(SCHEME)) return true;
+  if (!hasScheme(address)) return false;
+  const advice =
+    "write s3://BUCKET/… for S3 or a compatible service, or begin a local path with ./";
+  throw new Error(`${address} has an unknown scheme; ${advice}`);
 }
 
 /** A bucket and the prefix of all names in it. */

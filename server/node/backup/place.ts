@@ -4,6 +4,11 @@
  */
 import { type Archive, ArchiveParser } from "../../kv/5-machine/snapshot/archive.ts";
 
+/** One letter before a colon is a drive of Windows. */
+export function hasScheme(address: string): boolean {
+  return /^(?:s3:|[a-z][a-z\d+.-]+:(?:[/\\]|$))/iu.test(address);
+}
+
 /** A backup that is being written. */
 export interface Sink {
   write(bytes: Uint8Array): Promise<void>;
