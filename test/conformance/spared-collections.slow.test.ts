@@ -2,9 +2,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { withPort } from "../../server/api/etcd/testing/etcd-port.ts";
-import { submit } from "../../server/api/http/keys/write.ts";
-import { encodeDelete } from "../../server/kv/index.ts";
-import { LEVEL_12, LEVEL_13 } from "../../server/kv/testing/levels.ts";
+import { LEVEL_12, LEVEL_13, LEVEL_14 } from "../../server/kv/testing/levels.ts";
 import { SERVED_LEVELS, storeAt } from "./served-level.ts";
 
 const KEYS = ["c/hash", "c/list", "c/queue", "c/set", "c/sorted", "c/stream"];
@@ -141,7 +139,7 @@ test("A transaction deletes all collections of a range, or nothing", async (cont
   await redis.command("EVAL", "for i = 1, 1995 do redis.call('SADD', 'c/' .. i, 'a') end", "0");
   const remove = () => kv.txn().deleteRange({ prefix: "c/", collections: true }).commit();
   await assert.rejects(remove, { code: "TOO_MANY_KEYS" });
-  await kv.delete("c/1", { collections: true });
+  await kv.delete("c/1");
   assert.deepEqual([(await remove()).results, await collections()], [[2_000], 0]);
 });
 
@@ -160,33 +158,27 @@ test("A deletion refuses an undefined bound, which would reach to the last key",
   assert.equal((await kv.deleteRange({ start: "b" })).deleted, 1);
 });
 
-for (const level of SERVED_LEVELS) {
-  test(`No deletion of the client, HTTP or the command line takes a collection at level ${level}`, async (context) => {
-    const { kv, http, type, gateway, collections } = await filled(context, level);
-    for (const key of KEYS) {
-      const ifRevision = gateway.reader.withCollections.get(key)?.revision ?? 0;
-      for (const remove of [
-        () => kv.delete(key),
-        () => kv.delete(key, { ifRevision, collections: false }),
-        () => kv.batch([[key, null]]),
-        () => kv.txn().ifAbsent(key).else().delete(key).commit(),
-        () => kv.collection("c").delete(key.slice(2)),
-      ])
-        await assert.rejects(
-          remove,
-          { code: "WRONG_TYPE", outcome: "not_applied" },
-          String(remove),
-        );
-      assert.equal((await kv.delete(key, { ifRevision: ifRevision + 1 })).ok, false);
-      assert.equal((await http("DELETE", `/v1/kv/${key}`, "")).error.code, "WRONG_TYPE");
-      assert.match((await type("del", key)).text, /add --collections/u);
-    }
-    const inTransaction = JSON.stringify({ then: [{ op: "delete", prefix: "c/" }] });
-    assert.equal((await http("POST", "/v1/txn", inTransaction)).error.code, "WRONG_TYPE");
-    assert.equal((await http("DELETE", "/v1/kv?prefix=c/", "")).error.code, "WRONG_TYPE");
-    assert.equal(await collections(), KEYS.length);
-  });
-}
+test("No deletion of the client, HTTP or the command line takes a collection", async (context) => {
+  const { kv, http, type, gateway, collections } = await filled(context, LEVEL_14);
+  for (const key of KEYS) {
+    const ifRevision = gateway.reader.withCollections.get(key)?.revision ?? 0;
+    for (const remove of [
+      () => kv.delete(key),
+      () => kv.delete(key, { ifRevision, collections: false }),
+      () => kv.batch([[key, null]]),
+      () => kv.txn().ifAbsent(key).else().delete(key).commit(),
+      () => kv.collection("c").delete(key.slice(2)),
+    ])
+      await assert.rejects(remove, { code: "WRONG_TYPE", outcome: "not_applied" }, String(remove));
+    assert.equal((await kv.delete(key, { ifRevision: ifRevision + 1 })).ok, false);
+    assert.equal((await http("DELETE", `/v1/kv/${key}`, "")).error.code, "WRONG_TYPE");
+    assert.match((await type("del", key)).text, /add --collections/u);
+  }
+  const inTransaction = JSON.stringify({ then: [{ op: "delete", prefix: "c/" }] });
+  assert.equal((await http("POST", "/v1/txn", inTransaction)).error.code, "WRONG_TYPE");
+  assert.equal((await http("DELETE", "/v1/kv?prefix=c/", "")).error.code, "WRONG_TYPE");
+  assert.equal(await collections(), KEYS.length);
+});
 
 for (const level of SERVED_LEVELS) {
   test(`A deletion that names collections takes one at level ${level}`, async (context) => {
@@ -202,26 +194,68 @@ for (const level of SERVED_LEVELS) {
 }
 
 test("A deletion in an entry of level 13 still takes a collection", async (context) => {
-  const { gateway, collections } = await filled(context, LEVEL_13);
-  const command = encodeDelete({ key: "c/hash", condition: { kind: "none" }, wantPrevious: false });
-  await submit(gateway, command, true);
-  assert.equal(await collections(), KEYS.length - 1);
+  const { kv } = await filled(context, LEVEL_13);
+  assert.equal((await kv.delete("c/hash")).deleted, true);
+});
+
+test("A deletion over HTTP without a limit deletes its whole range, or nothing", async (context) => {
+  const { kv, http, redis, collections } = await filled(context, LEVEL_14);
+  const fill = (count: number) =>
+    redis.command("EVAL", `for i = 1, ${count} do redis.call('SET', 'c/' .. i, 'a') end`, "0");
+  const remove = (query: string) => http("DELETE", `/v1/kv?prefix=c/&${query}`, "");
+  await fill(2_001);
+  assert.match((await remove("collections=false")).error.message, /Give a limit/u);
+  assert.equal(await kv.count("c/"), 2_001);
+  assert.equal((await remove("collections=false&limit=1")).more, true);
+  assert.equal((await remove("collections=true")).error.code, "TOO_MANY_KEYS");
+  const { deleted, more } = await remove("collections=false");
+  assert.deepEqual([deleted, more, await collections()], [2_000, false, KEYS.length]);
+  await fill(2_001);
+  assert.equal((await kv.deleteRange({ prefix: "c/", collections: true })).deleted, 2_007);
 });
 
 for (const level of SERVED_LEVELS) {
-  test(`A deletion over HTTP without a limit deletes its whole range, or nothing, at level ${level}`, async (context) => {
-    const { kv, http, redis, collections } = await filled(context, level);
-    const fill = (count: number) =>
-      redis.command("EVAL", `for i = 1, ${count} do redis.call('SET', 'c/' .. i, 'a') end`, "0");
-    const remove = (query: string) => http("DELETE", `/v1/kv?prefix=c/&${query}`, "");
-    await fill(2_001);
-    assert.match((await remove("collections=false")).error.message, /Give a limit/u);
-    assert.equal(await kv.count("c/"), 2_001);
-    assert.equal((await remove("collections=false&limit=1")).more, true);
-    assert.equal((await remove("collections=true")).error.code, "TOO_MANY_KEYS");
-    const { deleted, more } = await remove("collections=false");
-    assert.deepEqual([deleted, more, await collections()], [2_000, false, KEYS.length]);
-    await fill(2_001);
-    assert.equal((await kv.deleteRange({ prefix: "c/", collections: true })).deleted, 2_007);
+  test(`A retried deletion gets its first answer at level ${level}`, async (context) => {
+    const { kv, http, redis } = await storeAt(context, level);
+    const { id } = await http("POST", "/v1/sessions", "");
+    const inTransaction = JSON.stringify({ then: [{ op: "delete", prefix: "r/" }] });
+    let sequence = 0;
+    for (const [method, path, body] of [
+      ["DELETE", "/v1/kv?prefix=r/", ""],
+      ["POST", "/v1/txn", inTransaction],
+    ] as const) {
+      for (const header of ["Session", "Idempotency-Key"]) {
+        const request = () => {
+          sequence += 1;
+          const value = header === "Session" ? `${id};${sequence};1` : `k${sequence}`;
+          return () => http(method, path, body, { [header]: value });
+        };
+        const [applied, refused] = [request(), request()];
+        await kv.put("r/a", "1");
+        const first = await applied();
+        assert.equal(first.error, undefined);
+        await redis.command("EVAL", "for i = 1, 2001 do redis.call('SET', 'r/' .. i, 1) end", "0");
+        assert.deepEqual(await applied(), first);
+        await kv.queue("r/q").add(1);
+        assert.deepEqual(await applied(), first);
+        await kv.deleteRange({ prefix: "r/", collections: false });
+        await kv.put("r/a", "1");
+        const refusal = await refused();
+        assert.equal(refusal.error.code, "WRONG_TYPE");
+        await kv.delete("r/q", { collections: true });
+        assert.deepEqual([await refused(), await kv.count("r/")], [refusal, 1]);
+      }
+    }
+  });
+
+  test(`Only the branch that runs can refuse a deletion at level ${level}`, async (context) => {
+    const { kv } = await filled(context, level);
+    const failing = () => kv.txn().ifExists("absent");
+    assert.equal((await failing().delete("c/queue").commit()).succeeded, false);
+    assert.equal((await failing().deleteRange({ prefix: "c/" }).commit()).succeeded, false);
+    const other = kv.txn().ifAbsent("absent").else().deleteRange({ prefix: "c/" });
+    assert.equal((await other.commit()).succeeded, true);
+    const running = failing().else().deleteRange({ prefix: "c/" });
+    await assert.rejects(running.commit(), { code: "WRONG_TYPE" });
   });
 }

@@ -6,7 +6,6 @@
  * A request still has one command with its session, so it is applied at most once. Its retry may
  * come after the raise, and then gets a result of level 13. So results are completed at any level.
  */
-import { LIMITS } from "../../../clients/contract.ts";
 import {
   allows,
   type ByteString,
@@ -15,7 +14,6 @@ import {
   encodeTransaction,
   type KvReader,
   type KvResult,
-  NO_LIMIT,
   type Operation,
   type OperationResult,
   type RateLimitOperation,
@@ -26,18 +24,17 @@ import {
   type Window,
   type WindowRecord,
   type WindowRefusal,
-  weightOfKey,
   windowOf,
 } from "../../kv/index.ts";
 import { featuresAt } from "../../platform/features.ts";
-import { READ_OF_NO_KEYS, rangeScope, readShowing } from "../due/shown.ts";
+import { missingForTransaction } from "../access/needs.ts";
+import { readShowing } from "../due/shown.ts";
 import type { Gateway } from "../gateway.ts";
-import type { guardsOf } from "./keys/conditions.ts";
-import type { Range } from "./keys/cursor.ts";
+import { type GuardedCall, guardsOf } from "./keys/conditions.ts";
 import { runRead } from "./keys/read.ts";
 import { type Completion, submit, type WriteCall } from "./keys/write.ts";
 import type { Answering, PlainResponse } from "./response/answer.ts";
-import { commandRefusedResponse, writeFailedResponse } from "./response/error-response.ts";
+import { writeFailedResponse } from "./response/error-response.ts";
 
 /**
  * A worker needs the failed conditions of a job's transaction. Without an `else`, a failed
@@ -61,77 +58,62 @@ export function namingConditions(
   };
 }
 
-type AnyOperation = Operation | Extract<Operation<ByteString>, { readonly kind: "delete" }>;
+type Guards = ReturnType<typeof guardsOf>;
 
-/** Reads first whether a deletion would take or skip a collection that its caller has not named. */
+/** No lock is held under the token 0, so a command with this guard changes nothing. */
+const NEVER_HELD = { name: "never", token: 0 } as const;
+
+/**
+ * Reads first whether the branch that would run deletes a range with collections that the caller
+ * has not mentioned. Such a request is still submitted, under a guard that fails: only the log can
+ * tell whether an earlier attempt was applied, and then gives that attempt's answer.
+ */
 export function sparingCollections(
-  { gateway }: Pick<WriteCall, "gateway">,
-  operations: readonly AnyOperation[],
-  write: () => Answering,
+  call: GuardedCall,
+  transaction: Transaction,
+  write: (guards: Guards, complete: Completion | undefined) => Answering,
+  complete?: Completion,
 ): Answering {
-  if (featuresAt(gateway.reader.featureLevel).hasDeletionChecks) return write();
-  const deletions = operations
-    .filter((one) => one.kind === "delete" || one.kind === "delete-range")
-    .filter((one) => one.withCollections === undefined && mayDelete(gateway, one));
-  const meets = (reader: KvReader) => deletions.some((one) => meetsCollection(one, reader));
-  // A wait before each single deletion would let later writes of a batch overtake it.
-  let mayMeet = deletions.length > 0;
-  if (mayMeet && deletions.every(({ kind }) => kind === "delete")) {
-    gateway.read({ ...READ_OF_NO_KEYS, consistency: "stale" }, ({ kind }) => {
-      if (kind === "granted") mayMeet = meets(gateway.reader);
-    });
-  }
-  if (!mayMeet) return write();
-  return runRead(gateway, READ_OF_NO_KEYS, (reader) =>
-    meets(reader) ? commandRefusedResponse(refused("meets-collection")) : write(),
-  );
+  const { gateway } = call;
+  const guards = guardsOf(call);
+  const { compares, whenMet, otherwise } = transaction;
+  if (!whenMet.some(isUndecided) && !otherwise.some(isUndecided)) return write(guards, complete);
+  const renaming: Completion = (result, answer) =>
+    complete === undefined ? answer(asMeeting(result)) : complete(asMeeting(result), answer);
+  const run = () => write(guards, guards.lock === undefined ? renaming : complete);
+  if (featuresAt(gateway.reader.featureLevel).hasDeletionChecks) return run();
+  // The gateway refuses such a caller, who must learn nothing of the keys.
+  if (gateway.guard && missingForTransaction(gateway.guard, transaction)) return run();
+  const conditions: Transaction = { compares, whenMet: [], otherwise: [] };
+  const read = readShowing(() => scopesOfTransaction(conditions));
+  return runRead(gateway, read, (reader) => {
+    const now = reader.evaluate(conditions);
+    const branch = now.kind === "refused" ? [] : now.succeeded ? whenMet : otherwise;
+    const isMeeting = branch.filter(isUndecided).some((range) => hasCollections(reader, range));
+    return isMeeting ? write({ ...guards, lock: NEVER_HELD }, renaming) : run();
+  });
 }
 
-/** Reads first whether the deletion of a range without a limit would stop before its end. */
-export function deletingWhole(
-  { gateway }: Pick<WriteCall, "gateway">,
-  deletion: Extract<Operation, { readonly kind: "delete-range" }>,
-  write: () => Answering,
-): Answering {
-  const isChecked = featuresAt(gateway.reader.featureLevel).hasDeletionChecks;
-  if (isChecked || deletion.limit !== NO_LIMIT || !mayDelete(gateway, deletion)) return write();
-  const range = boundsOf(deletion);
-  const limit = LIMITS.rangeKeysMax;
-  return runRead(
-    gateway,
-    readShowing(() => [rangeScope(range)]),
-    (reader) => {
-      const keys = deletion.withCollections === true ? reader.withCollections : reader;
-      const { items, next } = keys.list({ ...range, limit, bytesMax: Infinity, keysOnly: true });
-      const weight = items.reduce((sum, { key }) => sum + weightOfKey(rangeOf(key)), 0);
-      const fits = next === undefined && weight <= limit;
-      return fits ? write() : commandRefusedResponse(refused("too-many-keys"));
-    },
-  );
+type RangeDeletion = Extract<Operation, { readonly kind: "delete-range" }>;
+
+function isUndecided(operation: Operation): operation is RangeDeletion {
+  return operation.kind === "delete-range" && operation.withCollections === undefined;
 }
 
-type Deletion = Extract<AnyOperation, { readonly kind: "delete" | "delete-range" }>;
-
-/** The gateway refuses the others, and their caller must learn nothing of their keys. */
-function mayDelete({ guard }: Gateway, deletion: Deletion): boolean {
-  return guard?.missing({ right: "write", ...boundsOf(deletion) }) === undefined;
+function hasCollections({ withCollections, revision }: KvReader, { start, end }: RangeDeletion) {
+  const range = { start: byteStringOf(start), end: end && byteStringOf(end) };
+  return withCollections.countCollections({ ...range, revision, limit: 1 }) > 0;
 }
 
-function boundsOf(deletion: Deletion): Range {
-  if (deletion.kind === "delete-range")
-    return { start: byteStringOf(deletion.start), end: deletion.end && byteStringOf(deletion.end) };
-  const start = typeof deletion.key === "string" ? deletion.key : byteStringOf(deletion.key);
-  return { start, end: `${start}\0` };
+/** Gives a refusal by `NEVER_HELD` its true reason. */
+function asMeeting(result: KvResult): KvResult {
+  if (result.kind !== "keyed") return withTrueReason(result);
+  return { ...result, answer: withTrueReason(result.answer) };
 }
 
-function meetsCollection(deletion: Deletion, { withCollections, revision }: KvReader): boolean {
-  const range = boundsOf(deletion);
-  if (withCollections.countCollections({ ...range, revision, limit: 1 }) === 0) return false;
-  if (deletion.kind === "delete-range") return true;
-  const { condition } = deletion;
-  if (condition.kind !== "revision")
-    return condition.kind === "none" || condition.kind === "exists";
-  return condition.revision === withCollections.get(range.start)?.revision;
+function withTrueReason<Result extends KvResult>(result: Result): Result {
+  const isBarred = result.kind === "refused" && result.reason === "lock-lost";
+  return isBarred ? { ...result, reason: "meets-collection" } : result;
 }
 
 type RateCall = RateLimitOperation<ByteString>;
@@ -144,7 +126,7 @@ type RateCall = RateLimitOperation<ByteString>;
 export async function rateLimitAtLevel13(
   { gateway, query }: WriteCall,
   call: RateCall,
-  guards: ReturnType<typeof guardsOf>,
+  guards: Guards,
   run: (command: Uint8Array) => Promise<PlainResponse>,
 ): Promise<PlainResponse> {
   // Such a call is refused, and must open no window.
@@ -243,9 +225,7 @@ const OF_OTHER_KEYS: ReadonlySet<string> = new Set([
   "not-a-number",
 ]);
 
-type Refused = Extract<KvResult, { readonly kind: "refused" }>;
-
-function refused(reason: Refused["reason"]): Refused {
+function refused(reason: WindowRefusal): KvResult {
   return { kind: "refused", reason, at: 0 };
 }
 

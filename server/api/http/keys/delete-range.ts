@@ -4,13 +4,13 @@
  */
 import { LIMITS } from "../../../../clients/contract.ts";
 import { encodeOperation, NO_LIMIT, rangeOf } from "../../../kv/index.ts";
-import { deletingWhole, sparingCollections } from "../level-13.ts";
+import { sparingCollections } from "../level-13.ts";
 import * as schemas from "../openapi/answers.ts";
 import { GUARDED, json } from "../openapi/call.ts";
 import { NO_FIELDS_IN_WRITE } from "../request/json-fields.ts";
 import { booleanText, flag, integer, writeQuery } from "../request/parameters.ts";
 import { Resource } from "../routing/resource.ts";
-import { guardsOf, unconditionalHeaders } from "./conditions.ts";
+import { unconditionalHeaders } from "./conditions.ts";
 import { ONE_RANGE, rangeAsked, rangeQuery, SINGLE_KEY } from "./list-request.ts";
 import { runWrite } from "./write.ts";
 
@@ -60,14 +60,19 @@ rangeRoutes.addAccelerated(
     const start = rangeOf(range.start);
     const end = range.end === undefined ? undefined : rangeOf(range.end);
     const deletion = { kind: "delete-range", start, end, limit, withCollections } as const;
-    const command = encodeOperation(deletion, guardsOf(call));
     const earlier = {
       ...deletion,
       limit: Math.min(limit, LIMITS.rangeKeysMax),
       withCollections: withCollections || undefined,
     };
-    const options = { key: "", earlierCommand: () => encodeOperation(earlier, guardsOf(call)) };
-    const run = () => runWrite(call, command, options);
-    return sparingCollections(call, [deletion], () => deletingWhole(call, deletion, run));
+    const alone = { compares: [], whenMet: [deletion], otherwise: [] };
+    return sparingCollections(call, alone, (guards, complete) => {
+      const earlierCommand = () => encodeOperation(earlier, guards);
+      return runWrite(call, encodeOperation(deletion, guards), {
+        key: "",
+        earlierCommand,
+        complete,
+      });
+    });
   },
 );
