@@ -385,3 +385,31 @@ test("An update may replace a value with a fallback, and store what a schema con
     '{"role":"admin","absent":7,"view":{"rows":9},"n":5,"name":"A","text":"1","on":true,"off":false,"tags":["a","b"]}',
   );
 });
+
+test("An update refuses the result of splice, but takes the list that splice has changed", async () => {
+  type Lists = [number[], ...unknown[]];
+  const slips: readonly ((list: Lists) => unknown)[] = [
+    (list) => list.splice(1, 1),
+    (list) => list.splice(1, 0, "new"),
+    (list) => list.splice(9, 1),
+    async (list) => list[0].splice(0, 1),
+  ];
+  const meant: readonly (readonly [(list: Lists) => unknown, string])[] = [
+    [(list) => list.splice(1, 1) && list, "[[1,2],3]"],
+    [(list) => [...list.splice(1, 1), ...list], "[3,[1,2],3]"],
+    [(list) => list.toSpliced(0, 1), "[3,3]"],
+  ];
+  for (const run of VALUE_UPDATES) {
+    const kv = openKv(":memory:");
+    const update = (change: (list: Lists) => unknown) => run(kv, (list) => change(Object(list)));
+    await kv.putJson("c/k", [[1, 2], 3, 3]);
+    for (const slip of slips)
+      await assert.rejects(update(slip), { ...INVALID, message: /splice/u }, String(slip));
+    assert.equal(await storedText(kv), "[[1,2],3,3]");
+    for (const [change, expected] of meant) {
+      await kv.putJson("c/k", [[1, 2], 3, 3]);
+      await update(change);
+      assert.equal(await storedText(kv), expected);
+    }
+  }
+});
