@@ -41,3 +41,26 @@ test("An operand with quotes, and an entry of level 13, compare the stored bytes
     assert.deepEqual([await equals('"a"'), await equals("a")], [true, level === LEVEL_14]);
   }
 });
+
+test("A transaction that only reads follows the level, too", async (context) => {
+  for (const level of [LEVEL_13, LEVEL_14]) {
+    const { kv } = await storeAt(context, level);
+    await kv.putJson("k", "a");
+    const { succeeded } = await kv.txn().if("k", "value", "=", "a").get("k").commit();
+    assert.equal(succeeded, level === LEVEL_14);
+  }
+});
+
+test("A JSON string with quotes in its content equals that content and its bytes", async (t) => {
+  const { kv } = await storeAt(t, LEVEL_14);
+  const holds = async (operator: "=" | "!=" | ">", operand: string): Promise<boolean> =>
+    (await kv.txn().if("k", "value", operator, operand).put("out", "1").commit()).succeeded;
+  for (const text of ['"b3a64df5"', '""', '"Ann" or "Bob"', 'W/"1"']) {
+    await kv.putJson("k", text);
+    for (const same of [text, JSON.stringify(text)])
+      assert.deepEqual([await holds("=", same), await holds("!=", same)], [true, false], same);
+    assert.equal(await holds("=", '"other"'), false);
+  }
+  await kv.putJson("k", '"b"');
+  assert.deepEqual([await holds(">", '"a"'), await holds(">", '"c"')], [true, false]);
+});

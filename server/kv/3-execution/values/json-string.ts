@@ -1,6 +1,6 @@
 /** Lets a condition compare a text with the decoded content of a stored JSON string. */
 import { parseJson } from "../../../platform/json.ts";
-import { type ByteRange, lengthOf, wholeOf } from "../../1-store/bytes/byte-range.ts";
+import { type ByteRange, isEqual, lengthOf, wholeOf } from "../../1-store/bytes/byte-range.ts";
 import type { StoredRecord } from "../../1-store/records/record-store.ts";
 
 const QUOTE = 0x22;
@@ -11,13 +11,14 @@ const SPARE_BYTES = 128;
 
 /**
  * Returns as much of the content as decides its order against `operand`, so the cost depends only
- * on the operand. Returns undefined for another value, and for an operand with its own quotes.
+ * on the operand. Returns undefined for another value, and for an operand that is the JSON text: one
+ * that equals the stored bytes, or has quotes that the content lacks.
  */
 export function contentOf(
   { type, valueBytes }: StoredRecord,
   operand: ByteRange,
 ): ByteRange | undefined {
-  if (type !== "json" || isQuoted(operand)) return undefined;
+  if (type !== "json" || isEqual(valueBytes, operand)) return undefined;
   const { bytes, from, to } = valueBytes;
   const end = Math.min(to, from + SPARE_BYTES + ESCAPE_BYTES * lengthOf(operand));
   const json = bytes.toString("utf8", from, end).trimStart();
@@ -26,7 +27,8 @@ export function contentOf(
   // The string is cut, perhaps within an escape.
   for (let cut = 0; content === undefined && cut < ESCAPE_BYTES; cut += 1)
     content = parseJson(`${json.slice(0, json.length - cut)}"`);
-  return typeof content === "string" ? wholeOf(Buffer.from(content)) : undefined;
+  if (typeof content !== "string") return undefined;
+  return isQuoted(operand) && !content.startsWith('"') ? undefined : wholeOf(Buffer.from(content));
 }
 
 function isQuoted({ bytes, from, to }: ByteRange): boolean {
