@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { encodePut } from "../kv/index.ts";
 import { captureChunks, restoreFrom } from "../kv/testing/entries.ts";
-import { setRole } from "./access/named-roles.ts";
+import { setRole } from "./access/set-role.ts";
 import { asNode } from "./access/system-change.ts";
 import { requireTokens, revoke, tokensIn } from "./access/tokens.ts";
 import { withPort } from "./etcd/testing/etcd-port.ts";

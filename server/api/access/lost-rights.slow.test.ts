@@ -9,7 +9,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Protocol } from "../../../clients/contract.ts";
 import { encode } from "../resp/testing/talker.ts";
 import { change, giveToken, httpRequest, openPorts, requireToken } from "../testing/three-ports.ts";
-import { setRole } from "./named-roles.ts";
+import { setRole } from "./set-role.ts";
 import type { Decide } from "./system-change.ts";
 import { requireTokens, revoke, type TokenRefusal, tokensIn } from "./tokens.ts";
 

@@ -2,7 +2,8 @@
  * Named rights that many tokens share. A token only contains the names of its roles, so a change of
  * a role applies to all of them as soon as a node knows it.
  *
- *     role/NAME     its rights, as JSON
+ *     role/NAME           its rights, as JSON
+ *     removed-role/NAME   the number of the newest token that has lost the role by its removal
  */
 import * as z from "zod";
 import { RIGHTS } from "../../../clients/contract/access-contract.ts";
@@ -11,10 +12,10 @@ import { keyIn, type SystemReader } from "../../kv/index.ts";
 import { bytesOf, textOf } from "../../kv/utf8.ts";
 import type { Gateway } from "../gateway.ts";
 import type { Role } from "./principal.ts";
-import type { Decide } from "./system-change.ts";
 
-const ROLES = "role/";
-const ROLES_MAX = 1_000;
+export const ROLES = "role/";
+export const REMOVED_ROLES = "removed-role/";
+export const ROLES_MAX = 1_000;
 const NOTHING: readonly Role[] = [];
 
 export const storedRights = z.array(
@@ -34,10 +35,14 @@ export class NamedRoles {
     this.#gateway = gateway;
   }
 
-  /** Returns the current rights of a role; none if it does not exist. */
-  of(name: string): readonly Role[] {
+  isKeptBy(number: number, name: string): boolean {
+    return isKeptBy(this.#gateway.reader.system, number, name);
+  }
+
+  /** Returns the current rights of a role for the token with this number. */
+  of(name: string, number: number): readonly Role[] {
     const record = this.#gateway.reader.system.find(recordOf(name));
-    if (record === undefined) return NOTHING;
+    if (record === undefined || !this.isKeptBy(number, name)) return NOTHING;
     const known = this.#known.get(name);
     if (known?.value === record.value) return known.roles;
     const roles = rolesOf(rightsIn(record.value));
@@ -76,22 +81,12 @@ export function rightsOfRole(system: SystemReader, name: string): readonly Role[
   return record && rolesOf(rightsIn(record.value));
 }
 
-/** Without `roles` the role is deleted, and its tokens lose these rights. */
-export function setRole(
-  name: string,
-  roles: readonly TokenRole[] | undefined,
-): Decide<"no-such-role" | "too-many"> {
-  return (system) => {
-    const record = recordOf(name);
-    const isThere = system.find(record) !== undefined;
-    if (roles === undefined && !isThere) return { refusal: "no-such-role" };
-    if (!isThere && system.list(ROLES).length >= ROLES_MAX) return { refusal: "too-many" };
-    const value = roles && bytesOf(JSON.stringify(roles));
-    return { compares: [], changes: [{ name: record, value, ttlMs: 0 }] };
-  };
+/** Whether a token that names the role still has it. */
+export function isKeptBy(system: SystemReader, number: number, name: string): boolean {
+  return number > Number(system.find(REMOVED_ROLES + bytesOf(name))?.value ?? 0);
 }
 
-function recordOf(name: string): string {
+export function recordOf(name: string): string {
   return ROLES + bytesOf(name);
 }
 

@@ -59,15 +59,18 @@ export function numberIn({ name }: SystemRecord): number {
 }
 
 export function principalIn(record: SystemRecord, named: NamedRoles): Principal {
-  const { name, admin, backup, roles = [], roleNames = [] } = grantIn(record);
+  const { name, admin, backup, roles = [], roleNames: given = [] } = grantIn(record);
+  const number = numberIn(record);
+  const roleNames = given.filter((one) => named.isKeptBy(number, one));
   const own = rolesOf(roles);
   return {
-    number: numberIn(record),
+    number,
     name,
     isAdmin: admin === true,
     mayBackUp: backup,
     get roles() {
-      return roleNames.length === 0 ? own : [...own, ...roleNames.flatMap((one) => named.of(one))];
+      if (roleNames.length === 0) return own;
+      return [...own, ...roleNames.flatMap((one) => named.of(one, number))];
     },
     roleNames,
     rolesState: named.stateOf(roleNames),

@@ -8,6 +8,7 @@
 import type { TokenLimits } from "../../../clients/contract.ts";
 import { type SystemReader, type SystemWrite, TOKENS_NEEDED } from "../../kv/index.ts";
 import { LIMITS_OF_TOKENS, limitsChange, limitsIn } from "./limits.ts";
+import { isKeptBy } from "./named-roles.ts";
 import type { Decide } from "./system-change.ts";
 import {
   type Grant,
@@ -43,7 +44,10 @@ export function tokensIn(system: SystemReader): readonly Issued[] {
     const number = numberIn(record);
     const limited = limits.get(LIMITS_OF_TOKENS + number);
     const own = limited === undefined ? {} : { limits: limited };
-    return { ...grantIn(record), ...own, number, expiresAt: record.expiresAt };
+    const { roleNames = [], ...grant } = grantIn(record);
+    const kept = roleNames.filter((name) => isKeptBy(system, number, name));
+    const named = kept.length === 0 ? {} : { roleNames: kept };
+    return { ...grant, ...named, ...own, number, expiresAt: record.expiresAt };
   });
   return tokens.sort((one, other) => one.number - other.number);
 }

@@ -4,7 +4,7 @@ import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promi
 import { encodeDelete, encodePut } from "../../../kv/index.ts";
 import { WAIT_MS_MAX } from "../../../platform/memory-turns.ts";
 import { setLimits } from "../../access/limits.ts";
-import { setRole } from "../../access/named-roles.ts";
+import { setRole } from "../../access/set-role.ts";
 import { revoke } from "../../access/tokens.ts";
 import { FakeGateway } from "../../http/testing/fake-gateway.ts";
 import { change, giveToken, requireToken } from "../../testing/three-ports.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { setRole } from "../../access/named-roles.ts";
+import { setRole } from "../../access/set-role.ts";
 import { change, giveToken, requireToken } from "../../testing/three-ports.ts";
 import { type EtcdPort, withPort } from "../testing/etcd-port.ts";
 import { NAMES_OF_ROLES } from "../wire/cluster-messages.ts";

@@ -1,7 +1,7 @@
 /** Two nodes with separate states stand for a leader and a follower that lags. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { setRole } from "../../access/named-roles.ts";
+import { setRole } from "../../access/set-role.ts";
 import type { Decide } from "../../access/system-change.ts";
 import { newToken } from "../../access/token.ts";
 import { issue, requireTokens, revoke, type TokenRefusal } from "../../access/tokens.ts";

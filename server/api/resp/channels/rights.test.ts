@@ -1,7 +1,7 @@
 /** A token for some keys subscribes to patterns that match more than these. */
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
-import { setRole } from "../../access/named-roles.ts";
+import { setRole } from "../../access/set-role.ts";
 import { asNode, changeSystem, type Decide } from "../../access/system-change.ts";
 import { type Grant, newToken } from "../../access/token.ts";
 import { issue, requireTokens } from "../../access/tokens.ts";
