@@ -1,4 +1,4 @@
-/** A revision counts for all databases, but `diff` and `undo` work in one of them. */
+/** A revision counts for all databases, but `diff` and `undo` cover only database 0. */
 import { LIMITS } from "../contract.ts";
 import type { Key } from "../encoding/key.ts";
 import { CompactedError, RefusedError } from "../errors.ts";
@@ -25,22 +25,13 @@ export async function othersChanged(
     }
   };
   const changed: number[] = [];
-  for (const db of DATABASES) {
+  for (let db = 1; db < LIMITS.databases; db += 1) {
     const other = client.database(db);
-    if (other !== client && (await mayHaveChanged(other)) && (await hasChanged(other)))
-      changed.push(db);
+    if ((await mayHaveChanged(other)) && (await hasChanged(other))) changed.push(db);
   }
   return changed;
 }
 
-const DATABASES: readonly number[] = Array.from({ length: LIMITS.databases }, (_, db) => db);
-
-export function ownDatabase({ client }: Context): number {
-  return DATABASES.find((db) => client.database(db) === client) ?? 0;
-}
-
 export function databasesText(databases: readonly number[]): string {
-  const all = databases.toSorted((one, other) => one - other);
-  const last = all.pop();
-  return all.length === 0 ? `database ${last}` : `databases ${all.join(", ")} and ${last}`;
+  return `${databases.length === 1 ? "database" : "databases"} ${databases.join(", ")}`;
 }

@@ -14,7 +14,7 @@ import { A_COLLECTION, tellOfCollections } from "./collections.ts";
 import { type Context, complain, EXIT, say } from "./context.ts";
 import { jsonEntry, jsonKey, jsonLine, shownValue } from "./format.ts";
 import { write, writeLines } from "./output.ts";
-import { databasesText, othersChanged, ownDatabase } from "./past-databases.ts";
+import { databasesText, othersChanged } from "./past-databases.ts";
 import { typedPrefix } from "./text.ts";
 
 /** The store is empty at this revision, but a read takes the number for "now". */
@@ -34,24 +34,35 @@ export async function diff(
   const { client, io, isJson, signal } = context;
   const from = wholeNumber("revision", typedRevision) ?? 0;
   const prefix = typedPrefix(typed);
-  const differencesIn = (kv: KvClient) =>
-    differencesOf(
-      from === BEGINNING ? undefined : kv.entries({ prefix, revision: from, signal }),
-      kv.entries({ prefix, signal }),
-    );
   let count = 0;
   const lines = (async function* () {
-    for await (const difference of differencesIn(client)) {
+    for await (const difference of differencesIn(client, { prefix, signal }, from)) {
       count += 1;
       yield isJson ? jsonDifference(difference) : differenceLine(difference);
     }
   })();
   await writeLines(io.stdout, lines);
   await tellOfCollections(context, prefix);
-  const differs = async (kv: KvClient) => (await differencesIn(kv).next()).done !== true;
+  const differs = (kv: KvClient) => hasAny(differencesIn(kv, { prefix, signal }, from));
   const others = isJson ? [] : await othersChanged(context, { prefix, revision: from }, differs);
-  if (others.length > 0) await say(io, `${databasesText(others)} also changed: see diff --db`);
+  if (others.length > 0)
+    await say(io, `${databasesText(others)} also changed, but diff covers only database 0`);
   return count === 0 ? EXIT.ok : EXIT.absent;
+}
+
+/** Without `to`, compares with the present. */
+function differencesIn(
+  client: KvClient,
+  range: { readonly prefix: Key; readonly signal: Context["signal"] },
+  from: number,
+  to?: number,
+): AsyncGenerator<Difference, void> {
+  const before = from === BEGINNING ? undefined : client.entries({ ...range, revision: from });
+  return differencesOf(before, client.entries({ ...range, revision: to }));
+}
+
+async function hasAny(differences: AsyncGenerator<Difference, void>): Promise<boolean> {
+  return (await differences.next()).done !== true;
 }
 
 /** Compares two lists in byte order of their keys, so only the next key of each matters. */
@@ -125,52 +136,25 @@ export async function undo(
   const { client, signal } = context;
   const revision = wholeNumber("revision", typedRevision) ?? 0;
   if (revision === BEGINNING) return await revert(context, revision, []);
-  return await withChanges(client, { revision, signal }, async (changes) => {
-    const refusal = await refusalByDatabases(context, revision, changes);
-    return await (refusal ? refuseUndo(context, refusal) : revert(context, revision, changes));
-  });
-}
-
-async function withChanges<Result>(
-  client: KvClient,
-  { revision, signal }: { readonly revision: number; readonly signal: Context["signal"] },
-  use: (changes: readonly WatchedChange[]) => Promise<Result>,
-): Promise<Result> {
   // The watch ends last: after an abort, the `fetch` of Node.js 24 may connect anew for each read.
   const watch = client.watch({ from: revision - 1, signal });
   try {
     const { value: event } = await watch.next().catch((error) => explainLoss(error, revision));
     const isFound = event?.kind === "change" && event.revision === revision;
-    return await use(isFound ? event.changes : []);
+    return await revert(context, revision, isFound ? event.changes : []);
   } finally {
     await watch.return();
   }
 }
 
-/** A key may have moved between two databases, so undoing only one half would lose the key. */
-async function refusalByDatabases(
-  context: Context,
-  revision: number,
-  own: readonly WatchedChange[],
-): Promise<string | undefined> {
-  const { client, signal } = context;
-  const isChanged = async (kv: KvClient, changes: readonly WatchedChange[]) =>
-    changes.length > 0 ||
-    (await kv.admin.countCollections({ revision, changed: true, signal })) > 0;
-  const others = await othersChanged(context, { prefix: "", revision: revision - 1 }, (kv) =>
-    withChanges(kv, { revision, signal }, (changes) => isChanged(kv, changes)),
-  );
-  if (others.length === 0) return undefined;
-  const all = (await isChanged(client, own)) ? [ownDatabase(context), ...others] : others;
-  const found = `revision ${revision} changed ${databasesText(all)}`;
-  return all.length === 1
-    ? `${found}; add --db ${all[0]}`
-    : `${found}, but undo covers only one; nothing changed`;
-}
-
-async function refuseUndo(context: Context, message: string): Promise<number> {
-  await complain(context, { code: "CONDITION_FAILED", message, outcome: "not_applied" });
-  return EXIT.absent;
+/** Only database 0 has watches, so the others are compared before and after the revision. */
+async function othersChangedBy(context: Context, revision: number): Promise<readonly number[]> {
+  if (revision === BEGINNING) return [];
+  const { signal } = context;
+  const hasChanged = async (kv: KvClient) =>
+    (await kv.admin.countCollections({ revision, changed: true, signal })) > 0 ||
+    (await hasAny(differencesIn(kv, { prefix: "", signal }, revision - 1, revision)));
+  return await othersChanged(context, { prefix: "", revision: revision - 1 }, hasChanged);
 }
 
 async function revert(
@@ -181,7 +165,16 @@ async function revert(
   const { client, signal } = context;
   const explain = (error: unknown): never => explainLoss(error, revision);
   const keys = changes.map((change) => (change.type === "put" ? change.entry.key : change.key));
-  const refuse = (message: string) => refuseUndo(context, message);
+  const refuse = async (message: string) => {
+    await complain(context, { code: "CONDITION_FAILED", message, outcome: "not_applied" });
+    return EXIT.absent;
+  };
+  // A key may have moved between two databases, so undoing only one half would lose the key.
+  const others = await othersChangedBy(context, revision).catch(explain);
+  if (others.length > 0) {
+    const found = `revision ${revision} changed ${databasesText(others)}`;
+    return await refuse(`${found}, but undo covers only database 0; nothing changed`);
+  }
   if (keys.length === 0) return await refuse(`no key was written in revision ${revision}`);
   const causes = new Set(changes.map((change) => change.type === "delete" && change.cause));
   if (causes.has("lease"))

@@ -61,7 +61,7 @@ export function namingConditions(
 type Guards = ReturnType<typeof guardsOf>;
 
 /** No lock is held under the token 0, so a command with this guard changes nothing. */
-const NEVER_HELD = { name: "never", token: 0 } as const;
+const NEVER_HELD = { name: rangeOf("never"), token: 0 } as const;
 
 /**
  * Reads first whether the branch that would run deletes a range with collections that the caller
