@@ -1,6 +1,8 @@
 /** The reader for protocols that support collections: it shows keys of every type. */
 
 import { keyRangeOf, passingRangeOf, textOf } from "../../1-store/bytes/byte-range.ts";
+import { databaseOf } from "../../1-store/records/database.ts";
+import type { VisitChange } from "../../1-store/records/record-store.ts";
 import { isKnownUnchanged } from "../../1-store/records/unchanged.ts";
 import { viewsOf } from "../../3-execution/collections/all-stores.ts";
 import type { KeyStores } from "../../3-execution/collections/collections.ts";
@@ -48,12 +50,14 @@ export function keyReader(present: () => Present): KeyReader {
     countChangedCollections: ({ start, end, revision, limit }) => {
       const { heads } = present().collections;
       let count = 0;
-      heads.changesAfter(Math.max(revision - 1, heads.compactedRevision), (change) => {
+      const visit: VisitChange = (change) => {
         if (change.revision !== revision) return false;
         const key = textOf(change.key);
         if (key >= start && (end === undefined || key < end)) count += 1;
         return count < limit;
-      });
+      };
+      const after = Math.max(revision - 1, heads.compactedRevision);
+      heads.changesAfter(after, visit, { database: databaseOf(start) });
       return count;
     },
     pin: () => pinned(present()),
