@@ -230,7 +230,8 @@ for (const level of SERVED_LEVELS) {
           const value = header === "Session" ? `${id};${sequence};1` : `k${sequence}`;
           return () => http(method, path, body, { [header]: value });
         };
-        const [applied, refused] = [request(), request()];
+        const applied = request();
+        const refused = request();
         await kv.put("r/a", "1");
         const first = await applied();
         assert.equal(first.error, undefined);

@@ -11,7 +11,7 @@ const SPARE_BYTES = 128;
 
 /**
  * Returns as much of the content as decides its order against `operand`, so the cost depends only
- * on the operand. Returns undefined for another value, and for an operand that is the JSON text: one
+ * on the operand. Returns undefined for another value, and for an operand that is a JSON text: one
  * that equals the stored bytes, or has quotes that the content lacks.
  */
 export function contentOf(
