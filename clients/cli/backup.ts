@@ -46,7 +46,7 @@ export async function backup(
   }
   if (keep === 0) throw new UsageError("--keep must be at least 1");
   const files = await filesOf(context);
-  const place = path === undefined ? files.directory(values.to ?? "") : files.file(path);
+  const place = placeOf(files, path, values.to ?? "");
   let newest: BackupSummary | undefined;
   const made = (summary: BackupSummary): void => {
     newest = summary;
@@ -80,6 +80,15 @@ export async function backup(
     noteJournal(interruptible, order),
   ]);
   return code;
+}
+
+/** A refused address is a mistake in the arguments, and nothing was tried. */
+function placeOf(files: BackupFiles, path: string | undefined, to: string) {
+  try {
+    return path === undefined ? files.directory(to) : files.file(path);
+  } catch (error) {
+    throw new UsageError(words(error));
+  }
 }
 
 export async function rewind(
