@@ -48,7 +48,7 @@ const ACCEPTED: readonly string[] = [
   "raft-kv Transaction.ifItem(id): string became union",
   "raft-kv Transaction.putItem(id): string became union",
   "raft-kv Transaction.deleteItem(id): string became union",
-  "raft-kv KvClient.collection(name): string became union",
+  "raft-kv KvClient.collection: other overloads",
   "raft-kv KvClient.queue(name): string became union",
   "raft-kv KvClient.lock(name): string became union",
   "raft-kv KvClient.elect(name): string became union",
@@ -86,9 +86,6 @@ const ACCEPTED: readonly string[] = [
   "raft-kv Transaction.ifItem(collection): other type arguments",
   "raft-kv Transaction.putItem(collection): other type arguments",
   "raft-kv Transaction.deleteItem(collection): other type arguments",
-  "raft-kv KvClient.collection(options): lost member { serializer, storeParsed }",
-  "raft-kv KvClient.collection(options): new member instance",
-  "raft-kv KvClient.collection(): other type arguments",
 ];
 
 test("The published declarations have not changed since the last release", () => {
