@@ -5,7 +5,7 @@
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, posix } from "node:path";
 import { fileURLToPath } from "node:url";
-import { build } from "esbuild";
+import { build, transformSync } from "esbuild";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 const built = join(root, "dist/clients");
@@ -44,7 +44,11 @@ await build({
   logLevel: "warning",
 });
 for (const name of ENTRIES) {
-  for (const ending of ["cjs", "sync.cjs", "d.cts"]) copy(`${name}.${ending}`);
+  for (const ending of ["sync.cjs", "d.cts"]) copy(`${name}.${ending}`);
+  // This second copy of the client keeps its names, and lines that are short enough to be shown.
+  const compact = { minifyWhitespace: true, lineLimit: 100 };
+  const { code } = transformSync(readFileSync(join(built, `${name}.cjs`), "utf8"), compact);
+  writeFileSync(join(home, "dist", `${name}.cjs`), code);
 }
 copyDeclarations();
 copyFileSync(join(root, "LICENSE"), join(home, "LICENSE"));
