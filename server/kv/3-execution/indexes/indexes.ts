@@ -20,8 +20,6 @@ export const ELEMENTS_PER_ITEM = 2;
  * changed more defers further commands. This is 10 ms in memory, and 80 with the engine on disk.
  */
 export const SHORT_INDEX_ELEMENTS_MAX = 2_000;
-/** One step of a build takes about 6 ms in memory, and 60 ms with the engine on disk. */
-const BUILT_PER_STEP = 500;
 const NONE: readonly OpenIndex[] = [];
 
 export class Indexes implements ValueIndexes {
@@ -33,14 +31,16 @@ export class Indexes implements ValueIndexes {
   /** The number of elements that the current entry has changed, as `elementsOf` counts them. */
   changed = 0;
   readonly #keys: KeyStores;
+  readonly #builtPerStep: number;
   #building: OpenIndex | undefined;
   /** The number of items that the current entry has put while an index is being built. */
   #added = 0;
   /** A value is parsed for its check, and needed again for its entries. */
   #last: { readonly value: ByteRange; readonly item: Item } | undefined;
 
-  constructor(keys: KeyStores, system: SystemReader) {
+  constructor(keys: KeyStores, system: SystemReader, builtPerStep: number) {
     this.#keys = keys;
+    this.#builtPerStep = builtPerStep;
     this.#open(system);
   }
 
@@ -60,7 +60,7 @@ export class Indexes implements ValueIndexes {
     for (const index of this.all) {
       if (before.includes(index)) continue;
       index.beginBuild();
-      this.#build(index, BUILT_PER_STEP, now);
+      this.#build(index, this.#builtPerStep, now);
     }
     this.#sort();
   }
@@ -90,7 +90,7 @@ export class Indexes implements ValueIndexes {
    * proposes for it, and by as many items as an entry has put, so no load can outrun it.
    */
   end(isTimeAlone: boolean, now: number): number {
-    const count = isTimeAlone ? BUILT_PER_STEP : this.#added;
+    const count = isTimeAlone ? this.#builtPerStep : this.#added;
     if (this.#building !== undefined && count > 0) this.#build(this.#building, count, now);
     const { changed } = this;
     this.changed = 0;
