@@ -73,7 +73,7 @@ export class Cluster {
     this.shape = shape;
     this.trace = new Trace(keepsLines);
     this.trace.nowMs = () => this.scheduler.nowMs;
-    this.ledger = new Ledger(shape.sessionLimits, this.earlyExpiry);
+    this.ledger = new Ledger(shape.sessionLimits, this.earlyExpiry, shape.builtPerStep);
     this.#random = fork(seed, "cluster");
     this.longSteps = new LongSteps(shape.long?.workMs ?? 0, fork(seed, "long steps"), this.tally);
     const wire = shape.usesWire ? new Wire() : undefined;
@@ -324,7 +324,7 @@ function settingsOf(shape: Shape, ids: readonly number[]): NodeSettings {
   const { timing, flow, snapshots, sessionLimits, history, storage, diskMsMax } = shape;
   const { mixesEngines, promotesLearners, long, stateBytesMax, hasImages = false } = shape;
   const limits = { flow, sessionLimits, history, diskMsMax, mixesEngines, promotesLearners };
-  const { hasAmpleDisk = false } = shape;
-  const sizes = { snapshots, storage, long, stateBytesMax, hasAmpleDisk };
+  const { hasAmpleDisk = false, builtPerStep } = shape;
+  const sizes = { snapshots, storage, long, stateBytesMax, hasAmpleDisk, builtPerStep };
   return { initialConfiguration, timing, hasImages, ...sizes, ...limits };
 }

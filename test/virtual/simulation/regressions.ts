@@ -10,6 +10,8 @@ export interface Regression {
   readonly durationMs: number;
   /** Whether to use only bare clients that do not list keys. */
   readonly plainClients?: boolean;
+  /** Whether to keep the client with indexes, if the seed draws one. */
+  readonly hasIndexes?: boolean;
 }
 
 export const REGRESSIONS: readonly Regression[] = [

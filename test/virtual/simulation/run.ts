@@ -24,6 +24,7 @@ export const RUN = program({
     duration: count("virtual milliseconds with faults"),
     nodes: count("nodes of the cluster (drawn)"),
     plainClients: onOff("one kind of clients alone"),
+    noIndexes: onOff("leave out the client with indexes"),
     trace: onOff("print each step"),
     elle: text(
       "FILE",
@@ -31,14 +32,15 @@ export const RUN = program({
     ),
     quiet: onOff("of many seeds, print only those that fail"),
   },
-  run: async ({ seed, seeds, from, faults, duration, nodes, plainClients, trace, elle, quiet }) => {
+  run: async ({ seed, seeds, from, faults, duration, trace, elle, quiet, ...given }) => {
+    const { nodes, plainClients, noIndexes } = given;
     useKernel(await assembleKernel());
     const kinds = faults?.flatMap((name) => (name === "none" ? [] : [name]));
     const isOne = seed !== undefined || seeds === undefined;
     const first = seed ?? from;
     const total = new Total();
     for (let each = first; each < first + (isOne ? 1 : seeds); each += 1) {
-      const common = { faults: kinds, durationMs: duration, plainClients, nodes };
+      const common = { faults: kinds, durationMs: duration, plainClients, noIndexes, nodes };
       const run = await simulate({ ...common, seed: each, trace });
       total.add(run);
       if (elle !== undefined) writeFileSync(elle, formatElle(run.appends));

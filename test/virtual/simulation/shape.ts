@@ -57,6 +57,8 @@ export interface Shape {
   readonly stateBytesMax?: number;
   /** Undefined means the budget and the parts of production, which no client reaches. */
   readonly long?: LongShape | undefined;
+  /** The items in one step of an index's build. Undefined means as many as in production. */
+  readonly builtPerStep?: number | undefined;
 }
 
 export interface LongShape {
@@ -88,6 +90,10 @@ export function drawsLongKeys(seed: number): boolean {
 
 export function drawsLargeValues(seed: number): boolean {
   return chance(fork(seed, "large values"), 0.1);
+}
+
+export function drawBuiltPerStep(seed: number): number | undefined {
+  return pick(fork(seed, "builds"), [1, 1, 3, undefined]);
 }
 
 export function drawLongShape(seed: number): LongShape {

@@ -22,7 +22,13 @@ import { promised, require, Violation, type ViolationKind } from "./checks/viola
 import { Cluster } from "./cluster.ts";
 import { chance, fork } from "./environment/chance.ts";
 import { drawFaults, drawManners, type FaultKind, Faults } from "./faults/faults.ts";
-import { drawLongShape, drawShape, drawsLargeValues, drawsLongKeys } from "./shape.ts";
+import {
+  drawBuiltPerStep,
+  drawLongShape,
+  drawShape,
+  drawsLargeValues,
+  drawsLongKeys,
+} from "./shape.ts";
 import type { Tally } from "./tally.ts";
 import {
   type Clientele,
@@ -41,6 +47,8 @@ export interface SimulationOptions {
   readonly nodes?: number | undefined;
   /** Whether to use only bare clients that do not list keys. */
   readonly plainClients?: boolean | undefined;
+  /** Whether to leave out the client with indexes, if the seed has one. */
+  readonly noIndexes?: boolean | undefined;
   readonly trace?: boolean | undefined;
 }
 
@@ -50,6 +58,7 @@ export interface SimulationRun {
   readonly faults: readonly FaultKind[];
   readonly durationMs: number;
   readonly plainClients: boolean;
+  readonly noIndexes: boolean;
   readonly tally: Tally;
   readonly hash: string;
   readonly lines: readonly string[];
@@ -93,15 +102,15 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRu
   const sizes = { hasLongKeys: drawsLongKeys(seed), hasLargeValues: drawsLargeValues(seed) };
   const hasImages = chance(fork(seed, "images"), 0.5);
   const hasAmpleDisk = sizes.hasLargeValues || chance(fork(seed, "ample disk"), 0.4);
-  const machines = { hasImages, hasAmpleDisk };
+  const machines = { hasImages, hasAmpleDisk, builtPerStep: drawBuiltPerStep(seed) };
   // An ample disk then keeps the log of members that are away.
   const largeSnapshotBytes = chance(fork(seed, "kept log"), 0.5) ? 0 : undefined;
   const snapshots = { ...drawn.snapshots, largeSnapshotBytes };
   const shape = { ...drawn, ...sizes, ...machines, snapshots, nodes, mixesEngines, long };
-  const plainClients = options.plainClients ?? false;
+  const { plainClients = false, noIndexes = false } = options;
   const clientele = plainClients
     ? plainClientele(shape.clients)
-    : drawClientele(seed, shape.clients);
+    : { ...drawClientele(seed, shape.clients), ...(noIndexes ? { hasIndexClient: false } : {}) };
   const cluster = new Cluster(seed, shape, options.trace === true);
   const failed = (error: unknown): Violation => asViolation(error, cluster.scheduler.nowMs);
   const ears = overhear();
@@ -121,6 +130,7 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRu
   tally.count("steps judged", traces.steps);
   tally.count("records expired", ledger.expired);
   tally.add(ledger.specification.fieldTally);
+  tally.add(ledger.specification.indexes.tally);
   for (const [what, count] of ledger.specification.lanes.judge.seen)
     tally.count(`lanes: ${what}`, count);
   tally.count("keys evicted", ledger.specification.evicted);
@@ -133,6 +143,7 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRu
     faults,
     durationMs,
     plainClients,
+    noIndexes,
     tally,
     hash: trace.hash,
     lines: trace.lines,
@@ -209,10 +220,11 @@ function kindOf(error: unknown): ViolationKind {
 
 /** Returns the command that repeats a run. */
 export function replayCommand(run: SimulationRun): string {
-  const { seed, nodes, faults, durationMs, plainClients } = run;
+  const { seed, nodes, faults, durationMs, plainClients, noIndexes } = run;
   const flags = [`--seed ${seed}`];
   if (nodes !== drawShape(seed).nodes) flags.push(`--nodes ${nodes}`);
   if (plainClients) flags.push("--plain-clients");
+  if (noIndexes) flags.push("--no-indexes");
   flags.push(`--faults ${faults.length === 0 ? "none" : faults.join(",")}`);
   if (durationMs !== DEFAULT_DURATION_MS) flags.push(`--duration ${durationMs}`);
   return `npm run long -- simulate ${flags.join(" ")} --trace`;
@@ -223,11 +235,19 @@ export function replayCommand(run: SimulationRun): string {
  * time.
  */
 export async function shrink(failed: SimulationRun): Promise<SimulationRun> {
-  const { seed, nodes } = failed;
+  const { seed, nodes, noIndexes } = failed;
   let smallest = failed;
   const stillFails = async (change: Partial<SimulationOptions>): Promise<boolean> => {
     const { faults, durationMs, plainClients } = smallest;
-    const run = await simulate({ seed, nodes, faults, durationMs, plainClients, ...change });
+    const run = await simulate({
+      seed,
+      nodes,
+      faults,
+      durationMs,
+      plainClients,
+      noIndexes,
+      ...change,
+    });
     if (run.violation === undefined) return false;
     smallest = run;
     return true;

@@ -26,6 +26,7 @@ import {
   requestIdOf,
   WIDE_VERSION,
 } from "../../../../server/kv/2-commands/command/wide-command.ts";
+import { FIXED_LIMITS } from "../../../../server/kv/3-execution/limits/limits.ts";
 import type { SessionLimits } from "../../../../server/kv/3-execution/sessions/sessions.ts";
 import {
   encodeOperation,
@@ -33,6 +34,7 @@ import {
   type KvRecord,
   type KvResult,
   KvStateMachine,
+  type OpenStore,
   type Operation,
   textOf,
 } from "../../../../server/kv/index.ts";
@@ -40,6 +42,7 @@ import { LEVEL_7, LEVEL_13 } from "../../../../server/kv/testing/levels.ts";
 import { isServed } from "../../../../server/platform/features.ts";
 import type { WriteOutcome } from "../../../../server/replica/outcome.ts";
 import { entryChecksum } from "../../../../storage/index.ts";
+import type { IndexedMoment } from "../specification/indexes.ts";
 import { LANE_QUEUE } from "../specification/lanes.ts";
 import { isSamePage, isSameResult, isWhollySame } from "../specification/same.ts";
 import { type Moment, Specification } from "../specification/specification.ts";
@@ -52,6 +55,7 @@ import { AppliedBytes } from "./applied-bytes.ts";
 import type { EarlyExpiry } from "./early-expiry.ts";
 import { type Executing, GuardedRetries } from "./guarded-retries.ts";
 import { requireFields } from "./held-fields.ts";
+import { requireIndexes } from "./held-indexes.ts";
 import { promised, require, Violation } from "./violation.ts";
 
 interface Line {
@@ -71,6 +75,8 @@ interface Line {
   readonly pausedMs: number;
   /** The hash of the whole state after this entry, if a node computed it. */
   hash: string | undefined;
+  /** The indexes after the entry. */
+  indexes: IndexedMoment["indexes"];
   /** The results of its commands, in order. */
   readonly results: KvResult[];
 }
@@ -96,14 +102,17 @@ export class Ledger {
   readonly #levels: { readonly index: number; readonly level: number }[] = [];
   /** The last entry that the specification has executed. */
   #told = 0;
+  /** The last entry that it has ended. */
+  #ended = 0;
   #expired = 0;
   #seen = 0;
   #judged = 0;
 
-  constructor(limits: SessionLimits, earlyExpiry?: EarlyExpiry) {
+  constructor(limits: SessionLimits, earlyExpiry?: EarlyExpiry, builtPerStep?: number) {
     this.#earlyExpiry = earlyExpiry;
     this.#limits = limits;
     this.specification = new Specification(limits);
+    if (builtPerStep !== undefined) this.specification.indexes.builtPerStep = builtPerStep;
     this.#retries = new GuardedRetries(this.specification);
   }
 
@@ -220,6 +229,7 @@ export class Ledger {
       fieldTime: beginsWithEffects(entry) ? (before?.fieldTime ?? 0) : entry.time,
       pausedMs,
       hash: undefined,
+      indexes: [],
       results: [],
     });
     if (entry.type === "feature-level") this.#levels.push({ index, level: entry.level });
@@ -268,8 +278,9 @@ export class Ledger {
     if (compaction?.kind === "compact") this.specification.compact(compaction.revision);
     else if (compaction !== undefined) this.specification.dropValues(compaction.revision);
     else if (victims !== undefined) this.#evict(entry, victims, result);
-    else if (scopes !== undefined) this.specification.removeDue(scopes, this.#momentOf(entry));
-    else if (tidying !== undefined) {
+    else if (scopes !== undefined) {
+      if (result.kind !== "deferred") this.specification.removeDue(scopes, this.#momentOf(entry));
+    } else if (tidying !== undefined) {
       const moment = { ...this.#momentOf(entry), reader: node.reader };
       this.specification.execute(
         { kind: "operation", operation: tidying, stamp: undefined },
@@ -345,11 +356,13 @@ export class Ledger {
   /** Follows the entries that a node has applied, including those without a command. */
   applied(entries: readonly Entry[]): void {
     this.#tellThrough(entries.at(-1)?.index ?? 0);
+    this.#endEntry();
   }
 
   /** Each entry begins only once, because its stamp alone may change the state. */
   #tellThrough(index: number): void {
     while (this.#told < index) {
+      this.#endEntry();
       this.#told += 1;
       const line = this.#lineAt(this.#told);
       if (line.entry.type === "noop") this.staging.drop();
@@ -357,6 +370,16 @@ export class Ledger {
       this.#expired += this.specification.begin({ ...this.#momentOf(line.entry), sparesFields });
       this.#mark(line);
     }
+  }
+
+  #endEntry(): void {
+    if (this.#ended === this.#told) return;
+    this.#ended = this.#told;
+    const line = this.#lineAt(this.#told);
+    const { entry } = line;
+    const isTimeAlone =
+      entry.type === "command" ? commandCount(entry.data) === 0 : entry.type === "time";
+    line.indexes = this.specification.indexes.end(isTimeAlone, entry.time);
   }
 
   #mark(line: Line): void {
@@ -528,6 +551,23 @@ export class Ledger {
     fieldTally.count(`fields: deadlines in ${source}`, requireFields(nodeId, reader, hashes));
   }
 
+  /** Returns what the indexes are after an entry. */
+  indexedAt(index: number): IndexedMoment {
+    const { indexes = [], revision = 0, entry } = this.#lines[index - 1] ?? {};
+    return { indexes, revision, time: entry?.time ?? 0 };
+  }
+
+  /** Checks the indexes of a node. `isRestored`: the node has not computed them itself. */
+  holdsIndexes(nodeId: number, index: number, reader: KvReader, isRestored: boolean): void {
+    // Equal hashes show that the other nodes have the same entries as the first.
+    if (!isRestored && this.#lineAt(index).hash !== undefined) return;
+    const { indexes } = this.specification;
+    const moment = this.indexedAt(index);
+    requireIndexes(`node ${nodeId} after ${index}`, reader, indexes, moment);
+    if (isRestored)
+      for (const { state } of moment.indexes) indexes.tally.count(`indexes: restored, ${state}`);
+  }
+
   /** The number of sessions after the latest entry. */
   get sessionCount(): number {
     return this.specification.sessionsAt(this.time);
@@ -570,8 +610,12 @@ export class Ledger {
    * Applies the whole log to a new machine, to check that restoring and replaying give the same
    * state.
    */
-  replay(): KvStateMachine {
-    const machine = new KvStateMachine({ sessionLimits: this.#limits });
+  replay(openStore?: OpenStore): KvStateMachine {
+    const commandLimits = {
+      ...FIXED_LIMITS,
+      builtPerStep: this.specification.indexes.builtPerStep,
+    };
+    const machine = new KvStateMachine({ sessionLimits: this.#limits, commandLimits, openStore });
     machine.apply(
       this.#lines.map(({ entry }) => entry),
       () => {},

@@ -9,6 +9,7 @@ import { BUSY_MS } from "../environment/long-steps.ts";
 import { ELECTION_TIMEOUT_MS_MAX } from "../shape.ts";
 import type { Client } from "../workload/client.ts";
 import { whatIsTooMuch, whatWaits } from "./growth.ts";
+import { ElementSpy } from "./held-indexes.ts";
 import { promised, type ViolationKind } from "./violation.ts";
 import { hashOf } from "./watched.ts";
 
@@ -27,6 +28,8 @@ const TIDYING_MS_MAX = 4_000;
 const REPAIR_MS_MAX = 10_000;
 /** More than the longest pause after a snapshot has failed on a full disk. */
 const REPLACEMENT_MS_MAX = 70_000;
+/** The leader proposes a step of a build with each tick, and a step may be a single item. */
+const BUILD_MS_MAX = 6_000;
 
 export async function healAndAgree(cluster: Cluster, clients: readonly Client[]): Promise<void> {
   for (const client of clients) client.stop();
@@ -42,6 +45,7 @@ export async function healAndAgree(cluster: Cluster, clients: readonly Client[])
     const busy = clients.filter(({ underWay }) => underWay > 0).length;
     return busy + cluster.owed === 0 ? undefined : `${cluster.owed} requests without an answer`;
   });
+  await waitFor(cluster, BUILD_MS_MAX, () => whatIsBuilt(cluster));
   await converge(cluster);
   await expireWhatIsDue(cluster);
   const isLeft = (): string | undefined =>
@@ -126,6 +130,13 @@ function whoHasDamage({ members }: Cluster): string | undefined {
   return node === undefined ? undefined : `the files of node ${node.id} are not intact`;
 }
 
+function whatIsBuilt({ ledger }: Cluster): string | undefined {
+  const index = ledger
+    .indexedAt(ledger.lastIndex)
+    .indexes.find(({ state }) => state === "building");
+  return index && `the index ${index.name} is still being built`;
+}
+
 function whatDiffers(cluster: Cluster): string | undefined {
   const { leader, members } = cluster;
   if (leader === undefined) return "no leader";
@@ -144,7 +155,10 @@ function whatDiffers(cluster: Cluster): string | undefined {
 function agree(cluster: Cluster): void {
   for (const node of cluster.nodes) node.observe();
   cluster.ledger.appliedBytes.checkAll();
-  const expected = hashOf(cluster.ledger.replay());
+  const spy = new ElementSpy();
+  const replayed = cluster.ledger.replay(spy.openStore);
+  spy.requireNoStrays(replayed, cluster.ledger.indexedAt(cluster.ledger.lastIndex));
+  const expected = hashOf(replayed);
   for (const { id, process } of cluster.members) {
     if (process === undefined) continue;
     const hash = process.machine.snapshotHash();

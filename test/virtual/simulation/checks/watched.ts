@@ -156,7 +156,7 @@ export class WatchedMachine implements ReplicatedMachine<KvResult> {
     this.#clock.work(cost.applying(entries) + cost.expiring(expired));
     this.#ledger.applied(entries);
     this.#onApplied(entries);
-    this.#reached();
+    this.#reached(false);
     return count;
   }
 
@@ -233,12 +233,13 @@ export class WatchedMachine implements ReplicatedMachine<KvResult> {
       `node ${this.#nodeId} applied ${this.#appliedIndex} and went back to ${index}`);
     this.#appliedIndex = index;
     this.#isCorrupt = false;
-    this.#reached();
+    this.#reached(true);
     this.#ledger.snapshot(this.#nodeId, index, this.snapshotHash());
   }
 
-  #reached(): void {
+  #reached(isRestored: boolean): void {
     const { revision, hash } = this.#machine;
+    this.#ledger.holdsIndexes(this.#nodeId, this.#appliedIndex, this.reader, isRestored);
     this.#ledger.reached(this.#nodeId, this.#appliedIndex, revision, hash.value);
   }
 

@@ -52,6 +52,7 @@ export interface NodeSettings {
   readonly history: HistoryLimits;
   readonly stateBytesMax?: number | undefined;
   readonly long?: LongShape | undefined;
+  readonly builtPerStep?: number | undefined;
   readonly mixesEngines: boolean;
   readonly hasImages?: boolean;
   readonly promotesLearners: boolean;

@@ -8,6 +8,7 @@
  * the simulated supervisor or the fault starts the next one.
  */
 import type { Configuration, Envelope, RaftStatus, SeededRandom } from "../../../../raft/index.ts";
+import { FIXED_LIMITS } from "../../../../server/kv/3-execution/limits/limits.ts";
 import {
   FEATURE_LEVEL_MAX,
   type KvResult,
@@ -358,10 +359,12 @@ export class SimulatedNode {
     this.#watch.configurations.recovered(storage.restored);
     this.faults.served(storage.isRecovering);
     const openStore = durable?.openStore ?? openMemoryStore;
+    const { builtPerStep = FIXED_LIMITS.builtPerStep } = this.settings;
     const machine = new WatchedMachine(
       this.id,
       new KvStateMachine({
         sessionLimits,
+        commandLimits: { ...FIXED_LIMITS, builtPerStep },
         featureLevelMax: this.featureLevelMax,
         history,
         openStore,

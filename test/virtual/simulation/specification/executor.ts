@@ -20,6 +20,7 @@ import type { FailedCompare, KvRecord, KvResult, ValuePart } from "../../../../s
 import { LEVEL_9, LEVEL_13, LEVEL_14 } from "../../../../server/kv/testing/levels.ts";
 import type { PlainCollections } from "./collections.ts";
 import type { PlainCoordinator } from "./coordinator.ts";
+import type { PlainIndexes } from "./indexes.ts";
 import { limitRate } from "./rates.ts";
 import { isLarge, named, type Span, type Versions } from "./versions.ts";
 
@@ -46,6 +47,7 @@ export class PlainExecutor {
   readonly #versions: Versions;
   readonly #coordinator: PlainCoordinator;
   readonly #collections: PlainCollections;
+  readonly #indexes: PlainIndexes;
   /** The number of keys that ranges have read since the command began. */
   #keys = 0;
   /** Within a run from level 9 on: a failed condition shows no record unless it is asked for. */
@@ -53,14 +55,24 @@ export class PlainExecutor {
   /** From level 13 on, only the puts of a run replace a collection without saying so. */
   #isInRun = false;
 
-  constructor(versions: Versions, coordinator: PlainCoordinator, collections: PlainCollections) {
+  constructor(
+    versions: Versions,
+    coordinator: PlainCoordinator,
+    collections: PlainCollections,
+    indexes: PlainIndexes,
+  ) {
+    this.#indexes = indexes;
     this.#versions = versions;
     this.#coordinator = coordinator;
     this.#collections = collections;
   }
 
-  operation(operation: Operation<string>, stamp: Stamp): OperationResult {
-    return this.#do(operation, this.#versions.revision + 1, stamp);
+  operation(
+    operation: Operation<string>,
+    stamp: Stamp,
+    revision = this.#versions.revision + 1,
+  ): OperationResult {
+    return this.#indexRefusal([operation], stamp) ?? this.#do(operation, revision, stamp);
   }
 
   /** Executes each part as a separate transaction. */
@@ -73,6 +85,13 @@ export class PlainExecutor {
       const succeeded = part.compares.every((compare) => this.#holds(compare) === true);
       const revision = this.#versions.revision + 1;
       const steps = succeeded ? part.steps : [];
+      // Clients send no block in which a refusal by an index depends on an earlier step.
+      const refusal = steps
+        .map((step) =>
+          step.kind === "operation" ? this.#indexRefusal([step.operation], stamp) : undefined,
+        )
+        .find((one) => one !== undefined);
+      if (refusal !== undefined && steps.length > 1) return refusal;
       const done = steps.map((step) => this.#step(step, stamp, revision));
       return { kind: "block", succeeded, results: done } as const;
     });
@@ -83,7 +102,7 @@ export class PlainExecutor {
 
   #step(step: Step<string>, stamp: Stamp, revision = this.#versions.revision + 1) {
     return step.kind === "operation"
-      ? this.#do(step.operation, revision, stamp)
+      ? this.operation(step.operation, stamp, revision)
       : this.transaction(step.transaction, stamp, revision);
   }
 
@@ -116,6 +135,8 @@ export class PlainExecutor {
       if (this.#meetsCollection(operation, stamp))
         return { kind: "refused", reason: "meets-collection", at };
     }
+    const violation = this.#indexRefusal(operations, stamp);
+    if (violation !== undefined) return violation;
     const results = operations.map((operation) => this.#do(operation, revision, stamp));
     // Clients use one operation on a stream at a time, so nothing was done before it.
     const [first] = results;
@@ -205,6 +226,13 @@ export class PlainExecutor {
       if (bytes > WRITTEN_BYTES_MAX) return { kind: "refused", reason: "too-large", at };
     }
     return undefined;
+  }
+
+  /** A failed condition comes before such a refusal. */
+  #indexRefusal(operations: readonly Operation<string>[], { time }: Stamp): Refused | undefined {
+    return this.#indexes.refusalOf(operations, time, ({ key, condition }) =>
+      isMet(condition, this.#versions.find(key)),
+    );
   }
 
   #reasonAgainst(operation: Operation<string>): Reason | undefined {

@@ -16,6 +16,7 @@ import type {
 import type { KvRecord, KvResult } from "../../../../server/kv/index.ts";
 import type { PlainCoordinator } from "./coordinator.ts";
 import type { Stamp } from "./executor.ts";
+import type { PlainIndexes } from "./indexes.ts";
 import type { ShownItem, Versions } from "./versions.ts";
 
 type Refused = Extract<KvResult, { readonly kind: "refused" }>;
@@ -34,10 +35,12 @@ const TOO_MANY_KEYS: Refused = { kind: "refused", reason: "too-many-keys", at: 0
 export class PlainNested {
   readonly #versions: Versions;
   readonly #coordinator: PlainCoordinator;
+  readonly #indexes: PlainIndexes;
   /** The number of keys that the present transaction has examined. */
   #keys = 0;
 
-  constructor(versions: Versions, coordinator: PlainCoordinator) {
+  constructor(versions: Versions, coordinator: PlainCoordinator, indexes: PlainIndexes) {
+    this.#indexes = indexes;
     this.#versions = versions;
     this.#coordinator = coordinator;
   }
@@ -47,6 +50,11 @@ export class PlainNested {
     const branch = this.#branch(transaction);
     if (this.#keys > KEYS_MAX) return TOO_MANY_KEYS;
     const steps = flat(branch);
+    for (const step of steps) {
+      const isEdit = step.kind === "put" && step.value !== undefined;
+      const refusal = isEdit ? this.#indexes.refusalOfEdit(step.key, 0) : undefined;
+      if (refusal !== undefined) return refusal;
+    }
     const reasons = steps.map((step) => {
       if (step.kind === "put") return this.#missing(step);
       return step.kind === "read" ? this.#unreadable(step.revision) : undefined;

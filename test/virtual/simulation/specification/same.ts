@@ -71,7 +71,7 @@ export function isSameResult(a: KvResult, b: KvResult): boolean {
         isDeepStrictEqual(a.items, b.items)
       );
     case "refused":
-      return b.kind === "refused" && agree(a, b, ["reason", "at"]);
+      return b.kind === "refused" && isSameRefusal(a, b);
     case "transaction":
       return (
         b.kind === "transaction" &&
@@ -101,6 +101,12 @@ export function isSameResult(a: KvResult, b: KvResult): boolean {
     default:
       return a.kind === b.kind;
   }
+}
+
+type Refused = Extract<KvResult, { readonly kind: "refused" }>;
+
+function isSameRefusal(a: Refused, b: Refused): boolean {
+  return agree(a, b, ["reason", "at"]) && isDeepStrictEqual(a.violation, b.violation);
 }
 
 type RunResult = Extract<KvResult, { readonly kind: "run" }>["results"][number];

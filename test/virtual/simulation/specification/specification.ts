@@ -21,6 +21,7 @@ import { removeDue, type Scopes, scopesOf, scopesOfPart } from "./due.ts";
 import { PlainExecutor, type Stamp } from "./executor.ts";
 import type { HashHistory } from "./hash-history.ts";
 import { LIMITED_HASHES, withinQuota } from "./hash-quota.ts";
+import { PlainIndexes } from "./indexes.ts";
 import { JudgedLanes, LANE_QUEUE } from "./lanes.ts";
 import { PlainNested } from "./nested.ts";
 import { type Answer, PlainRequests } from "./requests.ts";
@@ -93,8 +94,14 @@ export class Specification {
   readonly #coordinator = new PlainCoordinator(this.#versions);
   readonly #system = new PlainSystem(this.#versions);
   readonly #collections = new PlainCollections(this.#versions);
-  readonly #executor = new PlainExecutor(this.#versions, this.#coordinator, this.#collections);
-  readonly #nested = new PlainNested(this.#versions, this.#coordinator);
+  readonly indexes = new PlainIndexes(this.#versions, this.#system);
+  readonly #executor = new PlainExecutor(
+    this.#versions,
+    this.#coordinator,
+    this.#collections,
+    this.indexes,
+  );
+  readonly #nested = new PlainNested(this.#versions, this.#coordinator, this.indexes);
   readonly lanes = new JudgedLanes(this.#collections);
   readonly #requests = new PlainRequests();
   readonly #sessions = new Map<string, Session>();
@@ -130,9 +137,9 @@ export class Specification {
     return this.#versions.writtenBytes;
   }
 
-  /** The same for collections, with everything that a snapshot has of them. */
+  /** The same for collections and indexes, with everything that a snapshot has of them. */
   get collectionBytes(): number {
-    return this.#collections.writtenBytes;
+    return this.#collections.writtenBytes + this.indexes.writtenBytes;
   }
 
   get hashes(): HashHistory {
@@ -229,7 +236,7 @@ export class Specification {
     this.#pause(pausedMs - this.#pausedMs);
     this.#expire(time);
     const revision = this.revision + 1;
-    const records = this.#versions.expire(time, revision);
+    const records = this.#versions.expire(time, revision, (key) => this.indexes.elementsOf(key));
     const most = EXPIRED_PER_ENTRY - records;
     const { collections, left } = this.#collections.expire(time, revision, most, sparesFields);
     const expired = records + collections;
@@ -345,8 +352,11 @@ export class Specification {
         };
       case "coordination":
         return this.#coordinator.execute(intent.request, moment.time);
-      case "system":
-        return this.#system.write(intent.write, moment.time);
+      case "system": {
+        const result = this.#system.write(intent.write, moment.time);
+        this.indexes.follow(moment.time);
+        return result;
+      }
       case "compact-before":
         return this.#nested.compactBefore(intent.revision);
       case "lease":
@@ -536,7 +546,7 @@ export class Specification {
         }
         const { stamp: _stamp, ...operation } = intent;
         const expiry = { kind: "none" } as const;
-        return this.#executor.operation({ ...operation, type: "text", expiry }, stamp);
+        return this.#executor.operation({ type: "text", ...operation, expiry }, stamp);
       }
       case "delete": {
         const { stamp: _stamp, ...operation } = intent;

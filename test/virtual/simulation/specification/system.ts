@@ -69,6 +69,12 @@ export class PlainSystem {
     });
   }
 
+  /** Returns the notes whose names have this prefix, in the order of their names. */
+  list(prefix: string): readonly (readonly [name: string, note: Noted])[] {
+    const notes = [...this.#notes].filter(([name]) => name.startsWith(prefix));
+    return notes.sort(([a], [b]) => (a < b ? -1 : 1));
+  }
+
   /** Returns infinity if the prefix has no quota. */
   bytesMaxOf(prefix: string): number {
     return this.#quotas.find((quota) => quota.prefix === prefix)?.bytesMax ?? Infinity;

@@ -69,6 +69,8 @@ export interface Span {
  * first, then the order is by key.
  */
 export const EXPIRED_PER_ENTRY = 500;
+/** An entry also stops once its expired records had this many elements in indexes. */
+const EXPIRED_ELEMENTS_MAX = 1_000;
 
 /** The size that is added to each record's key and value. */
 export const RECORD_BYTES = 256;
@@ -81,6 +83,8 @@ export function isLarge(record: KvRecord | undefined): boolean {
 export class Versions {
   /** The number of the token that the current command uses. */
   author = 0;
+  /** Told of each new value. */
+  onPut: (key: string, record: KvRecord) => void = () => {};
   readonly #versions = new Map<string, Version[]>();
   /** The keys of `#versions`, in order. */
   readonly #keys: string[] = [];
@@ -257,12 +261,17 @@ export class Versions {
     return this.#keys.filter((key) => this.find(key)?.lease === lease);
   }
 
-  /** Begins an entry with this stamp. All records that are due expire at this revision. */
-  expire(time: number, revision: number): number {
+  /** Begins an entry with this stamp. The first records that are due expire at this revision. */
+  expire(time: number, revision: number, elementsOf: (key: string) => number): number {
     if (this.#nextDeadline > time) return 0;
     const due = [...this.#deadlines].filter(([, deadline]) => deadline <= time);
     due.sort(([a, one], [b, other]) => one - other || (a < b ? -1 : 1));
-    const expired = due.slice(0, EXPIRED_PER_ENTRY);
+    let elements = 0;
+    const expired = due.slice(0, EXPIRED_PER_ENTRY).filter(([key]) => {
+      const hasRoom = elements < EXPIRED_ELEMENTS_MAX;
+      elements += elementsOf(key);
+      return hasRoom;
+    });
     for (const [key] of expired) this.remove(key, revision, "expired");
     this.#nextDeadline = Math.min(...this.#deadlines.values(), Number.POSITIVE_INFINITY);
     return expired.length;
@@ -280,6 +289,7 @@ export class Versions {
     const version = (current?.version ?? 0) + (isSameChange ? 0 : 1);
     const record = { ...content, revision, createRevision, version, principal: this.author };
     this.#store(key, record, revision);
+    this.onPut(key, record);
     return record;
   }
 

@@ -2,6 +2,8 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { Session } from "../../../../clients/transport/session.ts";
+import { DatabaseStore } from "../../../../server/kv/1-store/records/database-store.ts";
+import { OpenIndex } from "../../../../server/kv/3-execution/indexes/open-index.ts";
 import { PresentState } from "../../../../server/kv/5-machine/present-state.ts";
 import type { ListQuery } from "../../../../server/kv/index.ts";
 import type { Violation } from "../checks/violation.ts";
@@ -65,6 +67,33 @@ function plantShortLists(t: TestContext): void {
     return { ...page, items: page.items.slice(0, -1) };
   });
 }
+
+function hasIndexes(seed: number): boolean {
+  return drawClientele(seed, drawShape(seed).clients).hasIndexClient === true;
+}
+
+test("an entry that an expiry leaves in an index is found", async (t) => {
+  const { remove } = DatabaseStore.prototype;
+  t.mock.method(
+    DatabaseStore.prototype,
+    "remove",
+    function (this: DatabaseStore, ...asked: Parameters<typeof remove>) {
+      const { indexes } = this;
+      if (asked[2]?.cause === "expired") this.indexes = undefined;
+      remove.apply(this, asked);
+      this.indexes = indexes;
+    },
+  );
+  const violation = await firstViolation(seedsWith(hasIndexes));
+  assert.equal(violation?.kind, "state-mismatch", violation?.message);
+  assert.match(violation.message, /has in by\w+ the keys/);
+});
+
+test("a unique index that admits a duplicate is found", async (t) => {
+  t.mock.method(OpenIndex.prototype, "holderOf", () => undefined);
+  const violation = await firstViolation(seedsWith(hasIndexes));
+  assert.match(violation?.message ?? "", /right is .*(unique-violation|failed)/);
+});
 
 test("a library that gives each try of a write a sequence of its own is found", async (t) => {
   let sequence = 0;

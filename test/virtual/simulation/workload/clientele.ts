@@ -13,6 +13,7 @@ import { CacheClient } from "./cache-client.ts";
 import type { Client } from "./client.ts";
 import { EarlyCaller } from "./early-caller.ts";
 import { FieldClient } from "./field-client.ts";
+import { IndexClient } from "./index-client.ts";
 import { LaneClient } from "./lane-client.ts";
 import { LargeClient } from "./large-client.ts";
 import { LibraryClient } from "./library-client.ts";
@@ -53,6 +54,8 @@ export interface Clientele {
   readonly hasMassClient?: boolean;
   /** Whether a further client uses a queue with groups and limits. */
   readonly hasLaneClient?: boolean;
+  /** Whether a further client declares, fills and queries indexes. */
+  readonly hasIndexClient?: boolean;
 }
 
 /** About every second seed has one such client. More of them would make runs noticeably slower. */
@@ -62,6 +65,7 @@ const CACHE_CHANCE = 0.12;
 const FIELD_CLIENT_CHANCE = 0.4;
 const MASS_CLIENT_CHANCE = 0.1;
 const LANE_CLIENT_CHANCE = 0.25;
+const INDEX_CLIENT_CHANCE = 0.4;
 const LARGE_CLIENTS = 2;
 /** On average values are half as long, so that 2,000 of them make a snapshot of five chunks. */
 const PIPED_BYTES_MAX = 1024;
@@ -71,12 +75,16 @@ export function drawClientele(seed: number, clients: number): Clientele {
   const store = fork(seed, "store clients");
   const contention = fork(seed, "rivals");
   const usesTokens = chance(fork(seed, "tokens"), TOKENS_CHANCE);
+  const hasMassClient = !usesTokens && chance(fork(seed, "mass client"), MASS_CLIENT_CHANCE);
   return {
     usesTokens,
     hasCache: !usesTokens && chance(fork(seed, "cache"), CACHE_CHANCE),
     hasEarlyCaller: !usesTokens,
     hasFieldClient: !usesTokens && chance(fork(seed, "field client"), FIELD_CLIENT_CHANCE),
-    hasMassClient: !usesTokens && chance(fork(seed, "mass client"), MASS_CLIENT_CHANCE),
+    hasMassClient,
+    // With indexes, so many due keys would defer commands, which the specification does not expect.
+    hasIndexClient:
+      !usesTokens && !hasMassClient && chance(fork(seed, "index client"), INDEX_CLIENT_CHANCE),
     hasLaneClient: !usesTokens && chance(fork(seed, "lane client"), LANE_CLIENT_CHANCE),
     habits: {
       lists: pick(random, [0, 0.1, 0.3]),
@@ -161,8 +169,14 @@ export function createClients(
   const fields = clientele.hasFieldClient === true ? [new FieldClient(earlyId + 1, cluster)] : [];
   const mass = clientele.hasMassClient === true ? [new MassClient(earlyId + 2, cluster)] : [];
   const lanes = clientele.hasLaneClient === true ? [new LaneClient(earlyId + 3, cluster)] : [];
+  // The library parses JSON, so the judges of its lists would not see the items' bytes.
+  const database = usesLibrary.includes(true) ? 5 : 0;
+  const indexes =
+    clientele.hasIndexClient === true
+      ? [new IndexClient(earlyId + 4, cluster, front, database)]
+      : [];
   const special = [redis, contenders, offices, workers, large, caches, scripts, early].flat();
-  return [others, pipes, watching, special, fields, mass, lanes].flat();
+  return [others, pipes, watching, special, fields, mass, lanes, indexes].flat();
 }
 
 function scriptClientsOf(

@@ -18,6 +18,8 @@ export type Intent =
       readonly kind: "put";
       readonly key: string;
       readonly value: string;
+      /** Without it, the value is text. */
+      readonly type?: "json";
       readonly condition: PlainCondition;
       readonly wantPrevious: boolean;
       readonly stamp: SessionStamp | undefined;

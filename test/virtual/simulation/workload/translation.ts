@@ -36,9 +36,9 @@ const REQUEST_ID_BYTES = 8;
 export function encode(intent: Intent, requestId: number, random: SeededRandom): Uint8Array {
   switch (intent.kind) {
     case "put": {
-      const { key, condition, wantPrevious, stamp: session } = intent;
+      const { key, type = "text", condition, wantPrevious, stamp: session } = intent;
       const value = Buffer.from(intent.value, "latin1");
-      return encodePut({ key, value, type: "text", condition, wantPrevious, requestId, session });
+      return encodePut({ key, value, type, condition, wantPrevious, requestId, session });
     }
     case "delete": {
       const { key, condition, wantPrevious, stamp: session } = intent;
