@@ -253,6 +253,65 @@ async function ownedKeys({ http }: Writer, at: string): Promise<void> {
   await http("PATCH /v1/cluster/settings", '{"tokensRequired":false}', { headers });
 }
 
+async function decidedByNode({ http }: Writer, at: string): Promise<void> {
+  const rule = { key: `${at}/rate`, limit: 1, window: `${SECONDS}s` };
+  for (const name of ["allowed", "denied"]) {
+    const headers = { "Idempotency-Key": `${at}-${name}` };
+    await http("POST /v1/rate-limit", JSON.stringify(rule), { headers });
+  }
+  await http(`PUT /v1/kv/${at}/state`, '"open"', typed("application/json"));
+  const compare = ["open", "closed"].map((value) => ({
+    key: `${at}/state`,
+    target: "value",
+    value,
+  }));
+  const failing = JSON.stringify({ compare, else: [{ op: "put", key: `${at}/else`, value: "1" }] });
+  await http("POST /v1/txn", failing, { headers: { "Idempotency-Key": `${at}-failed` } });
+  await http(`POST /v1/queues/${at}-deleted`, "gone");
+  await http(`DELETE /v1/kv/${at}-deleted`, undefined, { status: 409 });
+  await http(`DELETE /v1/kv/${at}-deleted?collections`);
+}
+
+async function exactJobs(writer: Writer, at: string): Promise<void> {
+  const { http } = writer;
+  const queue = `${at}-exact`;
+  await http(`PUT /v1/jobs/${queue}/limits`, '{"rate":50,"per":"1h","eachGroup":{"ordered":true}}');
+  for (const group of ["redriven", "dead"]) {
+    await http(`POST /v1/queues/${queue}?group=${group}`, group);
+    const receipt = await claim(writer, queue);
+    await http(`POST /v1/jobs/${queue}/release?receipt=${receipt}&maxDeliveries=1`, "");
+  }
+  await http(`POST /v1/queues/${queue}?group=cancelled`, "keeps its slot");
+  await http(`POST /v1/jobs/${queue}/rerun?receipt=${await claim(writer, queue)}`, "");
+  await http(`POST /v1/jobs/${queue}/cancel?group=cancelled`, "");
+  await http(`POST /v1/jobs/${queue}/redrive?limit=1`, "");
+}
+
+/** An export has no definitions, so only the hashes and `stored/` show the indexes themselves. */
+async function indexes({ http }: Writer, at: string): Promise<void> {
+  const put = (id: string, item: object, more?: More) =>
+    http(`PUT /v1/kv/${at}/users/${id}`, JSON.stringify(item), {
+      ...typed("application/json"),
+      ...more,
+    });
+  const declare = (name: string, definition: object) =>
+    http(
+      `PUT /v1/indexes/${at}.${name}`,
+      JSON.stringify({ prefix: `${at}/users/`, ...definition }),
+    );
+  await put("ann", { email: "änn\0", age: -1.5, admin: true });
+  await put("bob", { email: null, admin: true });
+  await declare("byMail", { on: ["email"], unique: true });
+  await declare("byAge", { on: ["admin", "age"], optional: true });
+  await declare("failed", { on: ["admin"], unique: true });
+  await declare("dropped", { on: ["email"] });
+  await put("cy", { email: "cy", age: 7, admin: false });
+  await put("eve", { email: "cy" }, { status: 409 });
+  await put("gone", { email: "gone" });
+  await http(`DELETE /v1/kv/${at}/users/gone`);
+  await http(`DELETE /v1/indexes/${at}.dropped`);
+}
+
 const readsOfQueue = (queue: string): readonly string[] => [
   `0 XRANGE ${queue} - +`,
   `0 XPENDING ${queue} workers`,
@@ -320,4 +379,14 @@ export const KINDS: readonly Kind[] = [
   },
   { since: 13, write: exactWrites, reads: (at) => [`0 ZRANGE ${at}/long 0 -1`] },
   { since: 13, write: ownedKeys },
+  { since: 14, write: decidedByNode },
+  {
+    since: 14,
+    write: exactJobs,
+    reads: (at) => [
+      `0 XRANGE ${at}-exact:dead - +`,
+      `/v1/queues/${at}-exact waiting delayed claimed`,
+    ],
+  },
+  { since: 14, write: indexes },
 ];

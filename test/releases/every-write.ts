@@ -3,7 +3,8 @@
  * which each finds what it needs. retries.e2e.test.ts checks that no route or parameter is missing.
  *
  * `<at>` is a prefix of the keys, `<lease>` a lease, `<lock>` a held lock with its token, and
- * `<receipt>` the receipt of a newly claimed job of the queue `<at>jobs`.
+ * `<receipt>` the receipt of a newly claimed job of the queue `<at>jobs`. From feature level 14 on,
+ * `<at>users/` has a unique index on `email`.
  */
 
 export interface Write {
@@ -241,4 +242,10 @@ export const WRITES_OF_LEVEL_14: readonly Write[] = [
     {"prefix":"<at>rate","target":"changed","value":1}],
     "else":[{"op":"delete","key":"<at>rate"}]}`),
   { line: "DELETE /v1/kv/<at>pages?collections" },
+  transaction('{"then":[{"op":"put","key":"<at>users/ann","value":{"email":"a"}}]}'),
+  {
+    ...transaction('{"then":[{"op":"put","key":"<at>users/bob","value":{"email":"a"}}]}'),
+    status: 409,
+  },
+  { line: "PUT /v1/kv/<at>users/bob", body: "no JSON", status: 422 },
 ];

@@ -41,10 +41,11 @@ const WITHOUT_RETRIES = [
   ["redisCommand", "redisPipeline", "redisTransaction"],
   ["createToken", "limitToken", "revokeToken", "createTicket", "setRole", "deleteRole"],
   ["setQuota", "deleteQuota", "putBackupNote", "deleteBackupNote", "changeSettings"],
+  ["createIndex", "dropIndex"],
   ["addMember", "promoteMember", "moveMember", "removeMember"],
   ["transferLeadership", "finishUpgrade"],
-  // This POST only waits.
-  ["waitForMany"],
+  // These POSTs only wait or read.
+  ["waitForMany", "queryIndex"],
   // The requests within these have routes of their own.
   ["tunnel", "batch"],
 ].flat();

@@ -118,6 +118,7 @@ export async function sendEveryWrite(
   prefix: string,
   mayKeepExpiry = true,
 ): Promise<readonly Exchange[]> {
+  const hasIndexes = await hasLevel14(url);
   const writes = [
     ...WRITES_OF_LEVEL_6,
     ...((await hasLevel7(url)) ? WRITES_OF_LEVEL_7 : []),
@@ -125,7 +126,7 @@ export async function sendEveryWrite(
     ...(mayKeepExpiry && (await knowsKeepExpiry(url)) ? WRITES_AFTER_0_5_0 : []),
     ...((await hasLevel12(url)) ? WRITES_OF_LEVEL_12 : []),
     ...((await hasLevel13(url)) ? WRITES_OF_LEVEL_13 : []),
-    ...((await hasLevel14(url)) ? WRITES_OF_LEVEL_14 : []),
+    ...(hasIndexes ? WRITES_OF_LEVEL_14 : []),
   ];
   const session = sessionResponseSchema.parse(await prepared(url, "POST /v1/sessions", ""));
   const lease = await prepared(url, "POST /v1/leases", '{"ttl":"1h"}');
@@ -133,6 +134,8 @@ export async function sendEveryWrite(
   const exchanges: Exchange[] = [];
   for (const header of RETRY_HEADERS) {
     const at = `${prefix}/${header}/`;
+    const byMail = JSON.stringify({ prefix: `${at}users/`, on: ["email"], unique: true });
+    if (hasIndexes) await prepared(url, `PUT /v1/indexes/${at}byMail`, byMail);
     for (const [index, { status = 200, ...write }] of writes.entries()) {
       const needsReceipt = JSON.stringify(write).includes("<receipt>");
       const receipt = needsReceipt ? await newReceipt(url, `${at}jobs`) : "";
