@@ -248,4 +248,10 @@ export const WRITES_OF_LEVEL_14: readonly Write[] = [
     status: 409,
   },
   { line: "PUT /v1/kv/<at>users/bob", body: "no JSON", status: 422 },
+  ...[200, 412].map((status) => ({
+    line: "PUT /v1/jobs/<at>swapped/limits",
+    body: `{"concurrency":${status}}`,
+    headers: { "If-Match": '"0.0.0.0-0.0.0.0"' },
+    status,
+  })),
 ];

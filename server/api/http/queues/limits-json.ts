@@ -2,7 +2,7 @@
 import * as z from "zod";
 import { JOB_LIMIT_MAX } from "../../../../clients/contract/queue-contract.ts";
 import { A_DURATION, durationMs, LIMITS, type StoredLimits } from "../../../../clients/contract.ts";
-import type { ByteString, JobLimits, QueueChange } from "../../../kv/index.ts";
+import type { ByteString, JobLimits, LimitSetting } from "../../../kv/index.ts";
 import { whole } from "../request/field-schemas.ts";
 import { parseFields } from "../request/json-fields.ts";
 import { badRequest, RequestRefusal } from "../response/refusal.ts";
@@ -52,7 +52,7 @@ export const limitsBody = fields
 export function limitsChange(
   body: Buffer,
   lane: ByteString | undefined,
-): QueueChange<ByteString> | RequestRefusal {
+): LimitSetting<ByteString> | RequestRefusal {
   const given = parseFields(body, limitsBody);
   if (given instanceof RequestRefusal) return given;
   const limits = limitsOf(given);

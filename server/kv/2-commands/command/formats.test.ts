@@ -108,6 +108,16 @@ test("a rerun and imported origins keep their format of level 14", () => {
   ]);
 });
 
+test("a swap of limits keeps its format of level 14", () => {
+  const old = { limits: { concurrency: 2 }, eachLane: {} };
+  const setting = { does: "set-lane-limits", lane: "a", limits: { ordered: true } } as const;
+  const change = { does: "swap-limits", old, setting } as const;
+  assert.equal(
+    encodeOperation({ kind: "change-queue", key: "k", change }, {}).toString("hex"),
+    "040e000000000301001c0001006b140102000000000000000001010000006100000101",
+  );
+});
+
 test("an eviction keeps its format of feature level 8", () => {
   const command = encodeEviction([{ key: keyIn(1, "k"), revision: 7 }]);
   assert.equal(command.toString("hex"), "034d40010001086b0700000000000000");

@@ -41,6 +41,7 @@ export function levelFlagOf(operation: Operation<Bytes>): number {
     if (does === "promote") return LEVEL_FLAGS[9];
     if (does === "postpone") return LEVEL_FLAGS[12];
     if (does === "tidy" || does === "rerun" || does === "set-origins") return LEVEL_FLAGS[14];
+    if (does === "swap-limits") return LEVEL_FLAGS[14];
     if (isLaneChange(operation.change)) return LEVEL_FLAGS[13];
     if (does === "add" && namesLane(operation.change.value)) return LEVEL_FLAGS[13];
   }

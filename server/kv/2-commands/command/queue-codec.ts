@@ -15,6 +15,7 @@ import { KEY, VALUE } from "./field-formats.ts";
 import type {
   DeadLetter,
   JobLimits,
+  LimitSetting,
   MovedJob,
   QueueChange,
   Rate,
@@ -29,6 +30,12 @@ const JOB_LIMITS: Format<JobLimits> = struct({
   concurrency: optional(U32),
   rate: optional(RATE),
   ordered: optional(FLAG),
+});
+const ALL_LIMITS = { limits: JOB_LIMITS, eachLane: JOB_LIMITS };
+const LANE_LIMITS = { lane: VALUE, limits: JOB_LIMITS };
+const LIMIT_SETTING: Format<LimitSetting<ByteRange>> = union("does", {
+  "set-limits": [0, ALL_LIMITS],
+  "set-lane-limits": [1, LANE_LIMITS],
 });
 const MOVED_JOB: Format<MovedJob<ByteRange>> = struct({ id: ID, queue: VALUE, firstId: ID });
 const receipts = list(U32, RECEIPT);
@@ -57,12 +64,13 @@ export const QUEUE_CHANGE: Format<QueueChange<ByteRange>> = union("does", {
   postpone: [9, { receipts, delayMs: UINT }],
   cancel: [10, { ids: list(U32, ID) }],
   "cancel-lane": [11, { lane: VALUE, isContinued: FLAG }],
-  "set-limits": [12, { limits: JOB_LIMITS, eachLane: JOB_LIMITS }],
-  "set-lane-limits": [13, { lane: VALUE, limits: JOB_LIMITS }],
+  "set-limits": [12, ALL_LIMITS],
+  "set-lane-limits": [13, LANE_LIMITS],
   pause: [14, { lane: optional(VALUE), forMs: optional(UINT) }],
   resume: [15, { lane: optional(VALUE) }],
   index: [16, {}],
   tidy: [17, {}],
   rerun: [18, { receipt: RECEIPT }],
   "set-origins": [19, { jobs: list(U32, MOVED_JOB) }],
+  "swap-limits": [20, { old: struct(ALL_LIMITS), setting: LIMIT_SETTING }],
 });

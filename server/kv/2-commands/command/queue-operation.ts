@@ -43,6 +43,16 @@ export interface JobLimits {
   readonly ordered?: boolean | undefined;
 }
 
+/** The limits of a queue, or those of a lane, whose `eachLane` is empty. */
+export interface AllLimits {
+  readonly limits: JobLimits;
+  readonly eachLane: JobLimits;
+}
+
+export type LimitSetting<Text> =
+  | ({ readonly does: "set-limits" } & AllLimits)
+  | { readonly does: "set-lane-limits"; readonly lane: Text; readonly limits: JobLimits };
+
 /**
  * The changes from feature level 13 on. Users say "group" for a lane (job-lane.ts). The lane ""
  * has the jobs without one, and undefined stands for the whole queue.
@@ -52,8 +62,7 @@ export type LaneChange<Text> =
   | { readonly does: "cancel"; readonly ids: readonly EntryId[] }
   /** Deletes a lane's jobs. While `isMore`, it is repeated with `isContinued`. */
   | { readonly does: "cancel-lane"; readonly lane: Text; readonly isContinued: boolean }
-  | { readonly does: "set-limits"; readonly limits: JobLimits; readonly eachLane: JobLimits }
-  | { readonly does: "set-lane-limits"; readonly lane: Text; readonly limits: JobLimits }
+  | LimitSetting<Text>
   /** Without `forMs`, the pause lasts until `resume`. It never shortens an earlier one. */
   | { readonly does: "pause"; readonly lane: Text | undefined; readonly forMs: number | undefined }
   | { readonly does: "resume"; readonly lane: Text | undefined }
@@ -105,7 +114,12 @@ export type QueueChange<Text> =
   /** From level 14 on: counts another start of a claimed job, if the rates allow that now. */
   | { readonly does: "rerun"; readonly receipt: Receipt }
   /** From level 14 on: an import gives those of these jobs that exist their origins. */
-  | { readonly does: "set-origins"; readonly jobs: readonly MovedJob<Text>[] };
+  | { readonly does: "set-origins"; readonly jobs: readonly MovedJob<Text>[] }
+  /**
+   * From level 14 on: a setting whose condition fails unless it replaces these limits. A condition
+   * on the revision of the key would never hold in a busy queue.
+   */
+  | { readonly does: "swap-limits"; readonly old: AllLimits; readonly setting: LimitSetting<Text> };
 
 /**
  * The result has elements, which are named by the ids of jobs:
@@ -123,6 +137,13 @@ export interface QueueOperation<Text> {
   readonly key: Text;
   readonly change: QueueChange<Text>;
 }
+
+/** Returns what a change does if its condition holds. */
+export function unconditional<Text>(change: QueueChange<Text>): PlainQueueChange<Text> {
+  return change.does === "swap-limits" ? change.setting : change;
+}
+
+export type PlainQueueChange<Text> = Exclude<QueueChange<Text>, { readonly does: "swap-limits" }>;
 
 /** Returns the other queue to which jobs may move. */
 export function targetOf<Text>(change: QueueChange<Text>): Text | undefined {

@@ -4,6 +4,7 @@ import {
   isSetting,
   type QueueOperation,
   targetOf,
+  unconditional,
 } from "../../2-commands/command/queue-operation.ts";
 import { JOBS_PER_COMMAND } from "../limits/stream-limits.ts";
 import { executeInQueue } from "../queues/queue-execution.ts";
@@ -27,7 +28,7 @@ export const QUEUE_ROWS: Rows<"change-queue"> = {
     cost: {
       ...NO_COST,
       changed: (_collections, { change }) =>
-        (isSetting(change) ? 1 : JOBS_PER_COMMAND) * ELEMENTS_PER_DELIVERY,
+        (isSetting(unconditional(change)) ? 1 : JOBS_PER_COMMAND) * ELEMENTS_PER_DELIVERY,
     },
     growth: (keys, operation) => [grownByQueue(keys, operation)],
     execute: executeInQueue,

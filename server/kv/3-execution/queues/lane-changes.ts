@@ -2,12 +2,18 @@
 
 import { ENTRY_VALUE_BYTES_MAX } from "../../../platform/limits.ts";
 import { type ByteRange, lengthOf, textOf } from "../../1-store/bytes/byte-range.ts";
-import type { LaneChange } from "../../2-commands/command/queue-operation.ts";
+import type {
+  AllLimits,
+  JobLimits,
+  LaneChange,
+  LimitSetting,
+} from "../../2-commands/command/queue-operation.ts";
 import type { OperationResult } from "../../2-commands/results/result.ts";
 import { positionIn } from "../formats/lane-key.ts";
 import { hasLimits, isCancelledIn, type LaneRecord } from "../formats/lane-records.ts";
 import { ZERO_ID } from "../formats/stream-id.ts";
 import { isPrepared } from "../lanes/lane-status.ts";
+import type { LaneView } from "../lanes/lane-view.ts";
 import type { OpenLanes } from "../lanes/open-lanes.ts";
 import type { Allowance } from "../limits/allowance.ts";
 import { JOBS_PER_COMMAND } from "../limits/stream-limits.ts";
@@ -87,6 +93,22 @@ function set(lanes: OpenLanes, change: Setting): void {
     gate.pausedUntil = Math.max(gate.pausedUntil, until);
   }
   if (name !== undefined && (hasLimits(gate.limits) || gate.pausedUntil > 0)) lanes.beginIndex();
+}
+
+/** Whether the setting would replace exactly these limits. A queue without a view has none. */
+export function replacesLimits(
+  view: LaneView | undefined,
+  setting: LimitSetting<ByteRange>,
+  { limits, eachLane }: AllLimits,
+): boolean {
+  if (setting.does === "set-lane-limits")
+    return isSame(limits, view?.lane(textOf(setting.lane)).limits) && !hasLimits(eachLane);
+  return isSame(limits, view?.queue.limits) && isSame(eachLane, view?.queue.eachLane);
+}
+
+function isSame(one: JobLimits, other: JobLimits = {}): boolean {
+  const isSameRate = one.rate?.count === other.rate?.count && one.rate?.perMs === other.rate?.perMs;
+  return isSameRate && one.concurrency === other.concurrency && one.ordered === other.ordered;
 }
 
 /** Takes one step through the index of a lane that is being cancelled. Newer jobs stay. */

@@ -13,6 +13,7 @@ import {
 import { nameOf } from "../../1-store/records/database.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import { laneOf } from "../../2-commands/command/job-lane.ts";
+import type { PlainQueueChange } from "../../2-commands/command/queue-operation.ts";
 import {
   type DeadLetter,
   isLaneChange,
@@ -26,7 +27,7 @@ import type { Element, OperationResult } from "../../2-commands/results/result.t
 import { OWN_QUEUE } from "../formats/job-origin.ts";
 import { receiptOfVisibility } from "../formats/job-state.ts";
 import { textOfId } from "../formats/stream-id.ts";
-import { indexBytes } from "../lanes/lane-sizes.ts";
+import { indexBytes, laneViewOf } from "../lanes/lane-sizes.ts";
 import type { OpenLanes } from "../lanes/open-lanes.ts";
 import { ELEMENT_ANSWER_BYTES } from "../limits/allowance.ts";
 import { JOBS_PER_COMMAND } from "../limits/stream-limits.ts";
@@ -36,7 +37,13 @@ import { entryBytes, SKIPPED_MAX } from "../streams/stream-sizes.ts";
 import { type Candidate, firstOf, oldestFirst } from "./candidates.ts";
 import { CLAIM_EXPIRED, packFailure, splitFailure } from "./failure.ts";
 import type { JobExecution } from "./job-operations.ts";
-import { changeLanes, SETTINGS_CHANGED, type Take, takeInTurns } from "./lane-changes.ts";
+import {
+  changeLanes,
+  replacesLimits,
+  SETTINGS_CHANGED,
+  type Take,
+  takeInTurns,
+} from "./lane-changes.ts";
 import { OpenQueue } from "./open-queue.ts";
 import { createsQueue, grownByJobs } from "./queue-limits.ts";
 
@@ -49,6 +56,17 @@ export function executeInQueue(
   execution: JobExecution,
   { key, change }: QueueOperation<ByteRange>,
 ): OperationResult {
+  if (change.does === "swap-limits") {
+    const view = laneViewOf(execution.keys.collections, execution.head);
+    return replacesLimits(view, change.setting, change.old)
+      ? executeInQueue(execution, { kind: "change-queue", key, change: change.setting })
+      : {
+          kind: "condition-failed",
+          revision: execution.keys.records.revision,
+          current: undefined,
+          currentRevision: 0,
+        };
+  }
   if (execution.head !== undefined || createsQueue(change))
     return new QueueExecution(execution, key).do(change);
   if (change.does === "resume") return SETTINGS_CHANGED;
@@ -77,7 +95,7 @@ class QueueExecution {
     this.#queue = this.#open(key);
   }
 
-  do(change: QueueChange<ByteRange>): OperationResult {
+  do(change: PlainQueueChange<ByteRange>): OperationResult {
     const result = this.#execute(change);
     if (this.#isChanged || this.#queue.lanes?.isChanged) this.#queue.save();
     this.#target?.save();
@@ -89,7 +107,7 @@ class QueueExecution {
     return new OpenQueue(keys, key, revision, moment);
   }
 
-  #execute(change: QueueChange<ByteRange>): OperationResult {
+  #execute(change: PlainQueueChange<ByteRange>): OperationResult {
     const queue = this.#queue;
     if (isLaneChange(change)) {
       const { isChanged, result } = changeLanes(queue, change, this.#execution.allowance);

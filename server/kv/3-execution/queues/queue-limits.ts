@@ -15,6 +15,7 @@ import {
   type QueueChange,
   type QueueOperation,
   targetOf,
+  unconditional,
 } from "../../2-commands/command/queue-operation.ts";
 import type { Refused } from "../../2-commands/results/result.ts";
 import type { KeyStores } from "../collections/collections.ts";
@@ -37,10 +38,11 @@ type Reason = Refused["reason"];
 
 export function refusalInQueue(
   keys: KeyStores,
-  { key, change }: QueueOperation<ByteRange>,
+  { key, change: given }: QueueOperation<ByteRange>,
   _head: unknown,
   limits: CommandLimits,
 ): Reason | undefined {
+  const change = unconditional(given);
   // A leader would ask again and again.
   if (change.does === "tidy" && keys.collections.headOf(key)?.kind === "stream") return undefined;
   if (change.does === "add" && lengthOf(change.value) > limits.elementBytesMax) return "too-large";
@@ -96,7 +98,9 @@ export function refusalOfKey(
  * queue must drain and must be stoppable, so settings count at most as work, like claims. In lanes,
  * claims are never refused, since the next turn may belong to a new job while others are pending.
  */
-export function grownByQueue(keys: KeyStores, { key, change }: QueueOperation<ByteRange>): Grown {
+export function grownByQueue(keys: KeyStores, operation: QueueOperation<ByteRange>): Grown {
+  const { key } = operation;
+  const change = unconditional(operation.change);
   if (change.does === "add") {
     const bytes = entryBytes(change.value) + PENDING_JOB_BYTES;
     return grownByJobs(keys, key, bytes + bytesInLanes(keys, key, change.value));
