@@ -52,3 +52,39 @@ test("Of two writes at the same revision of a quota, only one is applied", async
   assert.match(await put(1), /^HTTP\/1.1 412/u);
   assert.equal(gateway.reader.quotas[0]?.keysMax, 2);
 });
+
+test("A dry run says how many keys a quota would evict, and spares protected ones", async (context) => {
+  const { gateway, ask } = await openPorts(context, { connectionsMax: 64 });
+  const send = async (line: string, body: object) =>
+    JSON.parse(
+      (await ask("http", httpRequest(line, JSON.stringify(body)))).split("\r\n\r\n")[1] ?? "",
+    );
+  const preview = (limits: object) => send("PUT /v1/quotas?prefix=c/&dryRun", limits);
+  const { id } = await send("POST /v1/leases", { ttl: "1h" });
+  const plain = ["c/1", "c/2", "c/3", "c/kept/1", "d"];
+  for (const key of [...plain, "c/4?ttl=1h", `c/5?lease=${id}`])
+    await send(`PUT /v1/kv/${key}`, {});
+  await send("POST /v1/queues/c/jobs", {});
+  await send("POST /v1/collections/c/set", { type: "set", add: [{ name: "a" }] });
+  await send("PUT /v1/quotas?prefix=c/kept/", { keysMax: 9 });
+
+  const evict = "allkeys";
+  assert.deepEqual(await preview({ keysMax: 1 }), { evictedKeys: 0 });
+  assert.deepEqual(await preview({ keysMax: 1, evict: "volatile" }), { evictedKeys: 1, keys: 8 });
+  const previews = async (bytes: number) => [
+    await preview({ keysMax: 8, bytesMax: bytes, evict }),
+    await preview({ keysMax: 6, evict }),
+    await preview({ keysMax: 1, evict }),
+    await preview({ bytesMax: bytes - 1, evict }),
+  ];
+  const expected = [
+    ...[0, 2, 5].map((evictedKeys) => ({ evictedKeys, keys: 8 })),
+    { evictedKeys: 1, keys: 8, isEstimate: true },
+  ];
+  assert.equal(gateway.reader.quotas.length, 1);
+  // A quota with another policy is counted again; one with the same policy knows its figures.
+  for (const policy of [undefined, evict]) {
+    await send("PUT /v1/quotas?prefix=c/", { keysMax: 99, evict: policy });
+    assert.deepEqual(await previews(gateway.reader.quotas[0]?.bytes ?? 0), expected);
+  }
+});
