@@ -126,6 +126,10 @@ function logNotice(log: Logger, notice: TransportNotice): void {
     );
     return;
   }
+  if (notice.kind === "link-restored") {
+    log.info({ event: "link-restored", peer: notice.id }, "connected to a member that was away");
+    return;
+  }
   const { kind, id, reason } = notice;
   if (kind === "refused") {
     log.warn({ event: "call-refused", peer: id, reason }, "a member refuses the connection");

@@ -12,6 +12,7 @@ export type EventCode =
   | "recovered-together"
   // Connections and members.
   | "link-lost"
+  | "link-restored"
   | "peer-address"
   | "loopback-name"
   | "address-gone"

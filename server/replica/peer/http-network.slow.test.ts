@@ -88,7 +88,10 @@ test(
     await caller.untilUp(2);
     assert.deepEqual(caller.transport.dialErrors, []);
     const notices = caller.events.flatMap((event) => (event.kind === "notice" ? event.notice : []));
-    assert.deepEqual(notices, [{ kind: "dial-failed", id: 2, reason }]);
+    assert.deepEqual(notices, [
+      { kind: "dial-failed", id: 2, reason },
+      { kind: "link-restored", id: 2 },
+    ]);
   },
 );
 

@@ -34,11 +34,15 @@ export const rateLimit = createMiddleware<Env>(async (c, next) => {
   return refusal === undefined ? next() : respond(refusal);
 });
 
+const DRY_RUN = /[?&]dryRun(?:=|=true|=1)?(?:&|$)/u;
+
 export function audited(route: Route): MiddlewareHandler<Env> {
   return async (c, next) => {
     await next();
-    // A request that was refused as invalid has no query.
-    const isDryRun = Object(c.get("query")).dryRun === true;
+    // A request that was refused as forbidden or invalid has no checked query.
+    const checked = c.get("query");
+    const isDryRun =
+      checked === undefined ? DRY_RUN.test(c.env.request.target) : Object(checked).dryRun === true;
     const { audit, caller } = c.get("deps");
     audit.note(route, caller, c.env.request, c.res.status, isDryRun);
   };
