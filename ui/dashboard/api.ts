@@ -60,6 +60,9 @@ export async function call(path: string, options: CallOptions = {}): Promise<Ans
       ...(body === undefined ? {} : { body }),
       ...(signal === undefined ? {} : { signal }),
     });
+    // This refusal is that of an earlier token, and says nothing about the present one.
+    if (response.status === 401 && token !== sessionStorage.getItem(TOKEN))
+      return call(path, options);
     return response.ok ? { kind: "answered", response } : await refusalOf(response, method);
   } catch (error) {
     if (signal?.aborted !== true) return unreachable(method);
@@ -93,6 +96,11 @@ export async function jsonOf<Body>(asking: Promise<Answered | Refused>): Promise
 export async function refusalIn(asking: Promise<Answered | Refused>): Promise<Refused | undefined> {
   const answer = await asking;
   return answer.kind === "refused" ? answer : undefined;
+}
+
+/** For a write that the node has answered, but that found nothing, or not all, to work on. */
+export function inVain(message: string, outcome: Refused["outcome"] = "not_applied"): Refused {
+  return { kind: "refused", status: 200, code: "IN_VAIN", message, outcome, retryable: false };
 }
 
 /** The revision 0 demands that the record does not exist, and "any" only that it does. */

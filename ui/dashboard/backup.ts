@@ -9,7 +9,7 @@ import { useLive } from "./reading.ts";
 import { saved } from "./saved.ts";
 import { sure } from "./sure.ts";
 import { scrollingTable } from "./table.ts";
-import { ago, bytesText, duration, grouped } from "./words.ts";
+import { ago, bytesText, counted, duration, grouped } from "./words.ts";
 import { useWrite } from "./writing.ts";
 
 const SCHEDULE = "raft-kv backup --to s3://bucket/raft-kv --every 1h --keep 24 --verify";
@@ -138,7 +138,7 @@ function row(
       {},
       kept === undefined
         ? "–"
-        : `${grouped(kept.keys)} keys at revision ${grouped(kept.revision)}; ` +
+        : `${counted(kept.keys, "key")} at revision ${grouped(kept.revision)}; ` +
             (kept.verified ? "verified" : "not verified"),
     ),
     h(

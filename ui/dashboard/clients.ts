@@ -6,7 +6,7 @@ import { call, type Refused } from "./api.ts";
 import { failedRead } from "./outcome.ts";
 import { useLive } from "./reading.ts";
 import { scrollingTable } from "./table.ts";
-import { clockTime, duration, grouped } from "./words.ts";
+import { clockTime, counted, duration, grouped } from "./words.ts";
 
 const ROWS_MAX = 100;
 const SENDER = ["Node", "Protocol", "Address", "Token", "Name"];
@@ -96,7 +96,7 @@ function tables(nodes: readonly NodeClients[], filter: string): ComponentChild {
 function notice({ nodeId, activity, reason }: NodeClients): ComponentChild {
   if (activity === null)
     return h("p", { class: "banner" }, `Node ${nodeId} is left out: ${reason}.`);
-  const text = `Node ${nodeId} has ${grouped(activity.connections)} connections; the most active ones are listed.`;
+  const text = `Node ${nodeId} has ${counted(activity.connections, "connection")}; the most active ones are listed.`;
   return activity.connections > activity.clients.length && h("p", { class: "note" }, text);
 }
 

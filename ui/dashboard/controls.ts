@@ -22,22 +22,3 @@ export function pager(
     button("Next page", next, next === undefined),
   );
 }
-
-/**
- * A double click or a held Enter key presses a button only once. The second press would hit
- * what has taken the button's place: its confirmation, or the button of the next job.
- */
-export function ignoreRepeatedPresses(): void {
-  const guarded = "button:not(.repeatable, [aria-pressed])";
-  const ignore = (event: Event, selector: string): void => {
-    if (!(event.target instanceof Element) || event.target.closest(selector) === null) return;
-    event.preventDefault();
-    event.stopPropagation();
-  };
-  addEventListener("click", (event) => event.detail > 1 && ignore(event, guarded), true);
-  addEventListener(
-    "keydown",
-    (event) => event.repeat && event.key === "Enter" && ignore(event, `${guarded}, input`),
-    true,
-  );
-}

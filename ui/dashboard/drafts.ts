@@ -10,12 +10,13 @@ const DRAFTED = "drafted";
 
 /**
  * The second part changes the draft, or discards it for undefined. The third returns the draft as
- * it is by then, for the answer to a write.
+ * it is by then, for the answer to a write. The fourth lists the names of all drafts of this kind.
  */
 export type Drafted<Draft> = readonly [
   Draft | undefined,
   (change: (draft: Draft | undefined) => Draft | undefined) => void,
   () => Draft | undefined,
+  () => readonly string[],
 ];
 
 /**
@@ -30,7 +31,8 @@ export function draftsOf<Draft>(
     if ([...drafts.values()].some(isTyped)) event.preventDefault();
   });
   return (name = "") => {
-    const id = `${shownDatabase()} ${name}`;
+    const database = `${shownDatabase()} `;
+    const id = database + name;
     const [, setChanges] = useState(0);
     const draw = (): void => setChanges((count) => count + 1);
     useEffect(() => {
@@ -48,6 +50,10 @@ export function draftsOf<Draft>(
         signals.dispatchEvent(new Event(DRAFTED));
       },
       () => drafts.get(id),
+      () =>
+        [...drafts.keys()].flatMap((each) =>
+          each.startsWith(database) ? each.slice(database.length) : [],
+        ),
     ];
   };
 }

@@ -21,7 +21,7 @@ export function eventList({ events }: { readonly events: readonly NodeEvent[] })
   const items = events.map((event) =>
     h(
       "li",
-      { key: event.id, class: kindOf(event) },
+      { key: event.id, class: event.code === "link-restored" ? "" : kindOf(event) },
       h("time", { dateTime: new Date(event.time).toISOString() }, clockTime(event.lastTime)),
       h("p", {}, h("b", {}, eventTitle(event)), " ", h("span", {}, fieldsText(event))),
     ),

@@ -6,6 +6,7 @@ import { type ComponentChild, h } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { call, isRefused, jsonOf, type Refused, refusalIn } from "./api.ts";
 import { keyOf, shown } from "./bytes.ts";
+import { useDismissal } from "./opening.ts";
 import { failedRead } from "./outcome.ts";
 import { useLive } from "./reading.ts";
 import { counted, grouped } from "./words.ts";
@@ -29,6 +30,7 @@ export function leaseEnding({ id, close }: EndingProps): ComponentChild {
   const card = useRef<HTMLElement>(null);
   // The button that has opened it may be far below, in a long table.
   useEffect(() => card.current?.focus(), []);
+  useDismissal(card, writer.at === "sending" ? undefined : close);
   const confirmation = (keys: Keys): ComponentChild => {
     const onClick = (): void => writer.run({ ...ending(id, keys), done: close });
     const attributes = { class: "danger", "aria-label": `Yes, do it: ${id}`, onClick };

@@ -5,11 +5,11 @@
 import { type ComponentChild, h } from "preact";
 import { useState } from "preact/hooks";
 import type { LeaseState, LockState } from "../../clients/contract.ts";
-import { call, type Refused, refusalIn } from "./api.ts";
+import { call, isRefused, jsonOf, refusalIn } from "./api.ts";
 import { escaped, keyOf, shownText } from "./bytes.ts";
 import { leaseEnding } from "./lease-ending.ts";
 import { failedRead } from "./outcome.ts";
-import { useLive } from "./reading.ts";
+import { type Reading, useLive } from "./reading.ts";
 import { sure } from "./sure.ts";
 import { scrollingTable } from "./table.ts";
 import { duration, grouped } from "./words.ts";
@@ -17,27 +17,23 @@ import { useWrite } from "./writing.ts";
 
 const LIMIT = 1_000;
 
-interface Held {
-  readonly locks: readonly LockState[];
-  readonly leases: readonly LeaseState[];
+interface Listed<Item> {
+  readonly items: readonly Item[];
   readonly more: boolean;
 }
 
-async function read(): Promise<Held | Refused> {
-  const answers = await Promise.all([
-    call(`v1/locks?limit=${LIMIT}`),
-    call(`v1/leases?limit=${LIMIT}`),
-  ]);
-  const [locks, leases] = answers;
-  if (locks.kind === "refused") return locks;
-  if (leases.kind === "refused") return leases;
-  const held = await locks.response.json();
-  const alive = await leases.response.json();
-  return { locks: held.locks, leases: alive.leases, more: held.more || alive.more };
+/** A token may have the right to only one of the lists, so each is read by itself. */
+function useListed<Item>(name: "locks" | "leases"): Reading<Listed<Item>> {
+  type Page = Record<typeof name, readonly Item[]> & { readonly more: boolean };
+  return useLive(async () => {
+    const page = await jsonOf<Page>(call(`v1/${name}?limit=${LIMIT}`));
+    return isRefused(page) ? page : { items: page[name], more: page.more };
+  }, []);
 }
 
 export function locksView(): ComponentChild {
-  const { data: held, refused } = useLive(read, []);
+  const locks = useListed<LockState>("locks");
+  const leases = useListed<LeaseState>("leases");
   const writer = useWrite();
   const [asked, ask] = useState<number>();
   const close = (): void => ask((now) => (now === asked ? undefined : now));
@@ -47,19 +43,19 @@ export function locksView(): ComponentChild {
     "div",
     { class: "view" },
     h("h1", {}, "Leases and locks"),
-    failedRead(refused),
     writer.outcome(),
     asked !== undefined && h(leaseEnding, { id: asked, close, key: asked }),
-    held && tables(held, end, ask),
+    tables(locks, leases, end, ask),
   );
 }
 
 function tables(
-  { locks, leases, more }: Held,
+  locks: Reading<Listed<LockState>>,
+  leases: Reading<Listed<LeaseState>>,
   end: (path: string) => void,
   ask: (id: number) => void,
 ) {
-  const lockRows = locks.map(({ name, owner, token, expiresInMs, waiting }) =>
+  const lockRows = locks.data?.items.map(({ name, owner, token, expiresInMs, waiting }) =>
     row(
       shownText(name),
       [shownText(owner), grouped(token), duration(expiresInMs), grouped(waiting)],
@@ -70,15 +66,14 @@ function tables(
       }),
     ),
   );
-  const leaseRows = leases.map(({ id, ttlMs, expiresInMs }) => {
+  const leaseRows = leases.data?.items.map(({ id, ttlMs, expiresInMs }) => {
     const text = "End it with its keys";
     const attributes = { class: "danger", "aria-label": `${text}: ${id}`, onClick: () => ask(id) };
     return row(String(id), [duration(ttlMs), duration(expiresInMs)], h("button", attributes, text));
   });
   return [
-    table("Locks", ["Name", "Holder", "Token", "Ends in", "Waiting"], lockRows),
-    table("Leases", ["Id", "Lives for", "Ends in"], leaseRows),
-    more && h("p", { class: "note" }, `Only the first ${grouped(LIMIT)} are shown.`),
+    table("Locks", locks, ["Name", "Holder", "Token", "Ends in", "Waiting"], lockRows),
+    table("Leases", leases, ["Id", "Lives for", "Ends in"], leaseRows),
   ];
 }
 
@@ -92,13 +87,20 @@ function row(name: string, cells: readonly string[], button: ComponentChild): Co
   );
 }
 
-function table(title: string, names: readonly string[], rows: readonly ComponentChild[]) {
+function table(
+  title: string,
+  { data, refused }: Pick<Reading<Listed<unknown>>, "data" | "refused">,
+  names: readonly string[],
+  rows: readonly ComponentChild[] | undefined,
+) {
   return h(
     "section",
     { class: "card", "aria-label": title },
     h("header", {}, h("h2", {}, title)),
-    rows.length === 0
+    failedRead(refused),
+    rows?.length === 0
       ? h("p", { class: "empty" }, `There are no ${title.toLowerCase()}.`)
-      : scrollingTable({ names, hasActs: true }, rows),
+      : rows && scrollingTable({ names, hasActs: true }, rows),
+    data?.more && h("p", { class: "hint last" }, `Only the first ${grouped(LIMIT)} are shown.`),
   );
 }

@@ -6,6 +6,7 @@ import { type ComponentChild, h } from "preact";
 import { useId, useState } from "preact/hooks";
 import type { Refused } from "./api.ts";
 import { onText } from "./controls.ts";
+import { useDismissal, useInSight } from "./opening.ts";
 import { useLive } from "./reading.ts";
 import { grouped } from "./words.ts";
 import { type Outcome, useWrite } from "./writing.ts";
@@ -32,6 +33,9 @@ function confirmation(props: MassDeletionProps & { readonly close: () => void })
   const [deleted, setDeleted] = useState(0);
   const writer = useWrite();
   const id = useId();
+  const ref = useInSight<HTMLFormElement>();
+  // Without the name nothing can be deleted, and the user may look around before typing it.
+  useDismissal(ref, (by) => (by === "escape" && writer.at !== "sending" ? close() : setTyped("")));
   const isTyped = typed === name;
   const onSubmit = (event: Event): void => {
     event.preventDefault();
@@ -44,15 +48,18 @@ function confirmation(props: MassDeletionProps & { readonly close: () => void })
         isBegun ||= count > 0;
         setDeleted(count);
       });
-      return failure && isBegun ? { ...failure, outcome: "partly_applied" } : failure;
+      const isPart = failure !== undefined && isBegun && failure.outcome !== "applied";
+      return isPart ? { ...failure, outcome: "partly_applied" } : failure;
     }, close);
   };
   const said =
-    writer.at === "sending" ? `${grouped(deleted)} are gone.` : (refused?.message ?? data);
+    writer.at === "sending"
+      ? `${grouped(deleted)} ${deleted === 1 ? "is" : "are"} gone.`
+      : (refused?.message ?? data);
   const onInput = onText(setTyped);
   return h(
     "form",
-    { class: "mass-deletion", onSubmit },
+    { class: "mass-deletion", onSubmit, ref },
     writer.outcome(),
     h("p", { role: "status" }, said),
     h("label", { for: id }, `Type ${name} to delete them`),

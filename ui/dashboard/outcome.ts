@@ -1,8 +1,8 @@
 /** Shows why a read or a write has failed, and the user's choices after a conflict. */
-import { type ComponentChild, h, type RefObject } from "preact";
-import { useEffect, useRef } from "preact/hooks";
+import { type ComponentChild, h } from "preact";
 import { outcomeText, type Refused } from "./api.ts";
 import { diffView } from "./keys/value-view.ts";
+import { useDismissal, useInSight } from "./opening.ts";
 
 export interface Conflict {
   /** What has happened. */
@@ -22,7 +22,11 @@ export function failedRead(refused: Refused | undefined): ComponentChild {
 }
 
 export function refusalView({ refused }: { readonly refused: Refused }): ComponentChild {
-  return h("p", { class: "banner", role: "alert", ref: useScrolledTo() }, outcomeText(refused));
+  return h(
+    "p",
+    { class: "banner", role: "alert", ref: useInSight<HTMLParagraphElement>() },
+    outcomeText(refused),
+  );
 }
 
 interface ConflictProps {
@@ -38,7 +42,7 @@ export function conflictView({ conflict, leave, insist, force }: ConflictProps):
     h("button", { type: "button", class: "danger", onClick }, label);
   return h(
     "div",
-    { class: "conflict", ref: useScrolledTo<HTMLDivElement>() },
+    { class: "conflict", ref: useInSight<HTMLDivElement>() },
     h("p", { class: "banner", role: "alert" }, h("b", {}, text), " Nothing was written."),
     difference("What they changed", seen, present),
     difference("What your version would change now", present, mine),
@@ -66,11 +70,33 @@ function difference(
   return h("section", { "aria-label": title }, h("h3", {}, title), h(diffView, { before, after }));
 }
 
-/** The button that has written may be far below, in a long table. */
-function useScrolledTo<
-  Shown extends HTMLElement = HTMLParagraphElement,
->(): RefObject<Shown | null> {
-  const shown = useRef<Shown>(null);
-  useEffect(() => void shown.current?.scrollIntoView({ block: "nearest" }), []);
-  return shown;
+/** What a write would destroy, beyond what its form shows. */
+export interface Harm {
+  /** Such as the number of keys. */
+  readonly amount: number;
+  readonly text: string;
+  /** The text of the button that writes. */
+  readonly accept: string;
+}
+
+interface HarmProps {
+  readonly harm: Harm;
+  readonly leave: () => void;
+  readonly accept: () => void;
+}
+
+export function harmView({ harm, leave, accept }: HarmProps): ComponentChild {
+  const ref = useInSight<HTMLDivElement>();
+  useDismissal(ref, leave);
+  return h(
+    "div",
+    { class: "conflict", ref },
+    h("p", { class: "banner", role: "alert" }, h("b", {}, harm.text), " Nothing is written yet."),
+    h(
+      "p",
+      { class: "choice" },
+      h("button", { type: "button", onClick: leave }, "Leave it"),
+      h("button", { type: "button", class: "danger", onClick: accept }, harm.accept),
+    ),
+  );
 }

@@ -6,11 +6,11 @@
 import { type ComponentChild, h, render } from "preact";
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { changeTheme, restoreTheme } from "../theme.ts";
+import { keepAim } from "./aim.ts";
 import { hasToken, setToken, signals, UNAUTHENTICATED } from "./api.ts";
 import { backupView } from "./backup.ts";
 import { clientsView } from "./clients.ts";
 import { nowMs } from "./clock.ts";
-import { ignoreRepeatedPresses } from "./controls.ts";
 import { timeline } from "./events.ts";
 import { keysView } from "./keys/view.ts";
 import { Live, NOTHING } from "./live.ts";
@@ -31,7 +31,7 @@ const VIEWS = [
   ["overview", "Overview", "#/", "o"],
   ["keys", "Keys", keysHash("", undefined, 0), "k"],
   ["queues", "Queues", queuesHash("", 0), "j"],
-  ["watch", "Watch", watchHash(""), "w"],
+  ["watch", "Watch", watchHash("", 0), "w"],
   ["locks", "Leases and locks", "#/locks", "l"],
   ["quotas", "Quotas", "#/quotas", "q"],
   ["clients", "Clients", "#/clients", "c"],
@@ -222,5 +222,5 @@ function viewOf(route: Route, world: World, verdict: Verdict, look: () => void):
 }
 
 restoreTheme();
-ignoreRepeatedPresses();
+keepAim();
 render(h(page, {}), document.body);

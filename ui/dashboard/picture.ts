@@ -4,6 +4,7 @@
  */
 import { type ComponentChild, h } from "preact";
 import type { ClusterResponse, MemberView } from "../../clients/contract.ts";
+import { doubtedIn } from "./verdict.ts";
 import { duration, grouped } from "./words.ts";
 
 const WIDTH = 420;
@@ -108,8 +109,9 @@ function node(member: MemberView, cluster: ClusterResponse, { x, y }: Place): Co
 }
 
 /** One segment for each voter, filled if it is usable, with a mark at the majority. */
-function dial({ voters, votersHeard, verdict, needed }: ClusterResponse): ComponentChild {
-  const usable = verdict?.usableVoters ?? votersHeard;
+function dial(cluster: ClusterResponse): ComponentChild {
+  const { voters, votersHeard, verdict, needed } = cluster;
+  const usable = verdict === undefined ? votersHeard : verdict.usableVoters - doubtedIn(cluster);
   const share = (2 * Math.PI) / voters;
   const at = (angle: number, radius: number): string =>
     `${(radius * Math.sin(angle)).toFixed(1)} ${(-radius * Math.cos(angle)).toFixed(1)}`;

@@ -47,7 +47,7 @@ export function routeOf(hash: string): Route {
 export function shownDatabase(): number {
   // Tests of this file run without a page.
   const hash = String(Reflect.get(globalThis, "location")?.hash);
-  return Number(/^#\/(?:keys|queues)@(\d+)/u.exec(hash)?.[1] ?? 0);
+  return Number(/^#\/(?:keys|queues|watch)@(\d+)/u.exec(hash)?.[1] ?? 0);
 }
 
 /** Adds the shown database to a path with a query. */
@@ -70,8 +70,8 @@ export function queuesHash(name: ByteString, db = shownDatabase()): string {
   return `#/queues${db === 0 ? "" : `@${db}`}/${escaped(name)}`;
 }
 
-export function watchHash(watched: ByteString | Search): string {
-  return `#/watch/${searchPath(watched)}`;
+export function watchHash(watched: ByteString | Search, db = shownDatabase()): string {
+  return `#/watch${db === 0 ? "" : `@${db}`}/${searchPath(watched)}`;
 }
 
 function searchPath(search: ByteString | Search): string {

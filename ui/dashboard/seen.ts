@@ -6,17 +6,8 @@ import { after } from "./clock.ts";
  */
 const UNSEEN_MS = 10_000;
 
-/** The position of a stream, from which it continues. */
-export interface Place {
-  /** The last received revision, or an empty text. */
-  last: string;
-}
-
-/** Ends `run` when the page has been hidden for a while, and later continues from its position. */
-export function streamWhileSeen(
-  run: (signal: AbortSignal, place: Place) => Promise<void>,
-): () => void {
-  const place = { last: "" };
+/** Ends `run` when the page has been hidden for a while, and later runs it again. */
+export function streamWhileSeen(run: (signal: AbortSignal) => Promise<void>): () => void {
   let controller = new AbortController();
   let cancel = (): void => {};
   const changed = (): void => {
@@ -24,11 +15,11 @@ export function streamWhileSeen(
     if (document.hidden) cancel = after(UNSEEN_MS, () => controller.abort());
     else if (controller.signal.aborted) {
       controller = new AbortController();
-      void run(controller.signal, place);
+      void run(controller.signal);
     }
   };
   document.addEventListener("visibilitychange", changed);
-  void run(controller.signal, place);
+  void run(controller.signal);
   changed();
   return () => {
     document.removeEventListener("visibilitychange", changed);

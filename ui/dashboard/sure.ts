@@ -3,7 +3,8 @@
  * is that of the first click, since the row may show something else by the second.
  */
 import { type ComponentChild, h } from "preact";
-import { useState } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
+import { useDismissal } from "./opening.ts";
 
 export interface Act {
   readonly text: string;
@@ -12,6 +13,8 @@ export interface Act {
 
 export function sure({ text, act, name }: Act & { readonly name: string }): ComponentChild {
   const [asked, setAsked] = useState<Pick<Act, "act">>();
+  const ref = useRef<HTMLButtonElement>(null);
+  useDismissal(ref, asked && (() => setAsked(undefined)));
   const onClick = (): void => {
     asked?.act();
     setAsked(asked === undefined ? { act } : undefined);
@@ -22,5 +25,5 @@ export function sure({ text, act, name }: Act & { readonly name: string }): Comp
     class: "danger",
     "aria-label": `${label}: ${name}`,
   } as const;
-  return h("button", { ...attributes, onClick }, label);
+  return h("button", { ...attributes, ref, onClick }, label);
 }

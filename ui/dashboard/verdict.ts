@@ -3,7 +3,7 @@
  */
 import type { ClusterResponse, MemberView } from "../../clients/contract.ts";
 import type { World } from "./model.ts";
-import { duration, spelled } from "./words.ts";
+import { counted, duration, spelled } from "./words.ts";
 
 export interface Verdict {
   readonly tone: "good" | "warn" | "bad";
@@ -64,12 +64,14 @@ function judge(cluster: ClusterResponse): Verdict {
     const headline = `Node ${nodeId} runs an older version than this page.`;
     return { tone: "warn", word: "Older node", headline, detail: "Open that node's own page." };
   }
-  const { obstacle, usableVoters, mayFail: spare } = verdict;
+  const { obstacle, usableVoters } = verdict;
   if (obstacle === "not-begun") {
     const detail = "It cannot judge the cluster: open another node, or run raft-kv doctor.";
     return { tone: "bad", word: "Waiting", headline: `Node ${nodeId} does not serve yet.`, detail };
   }
-  const heard = `Writes need ${needed} of ${voters} voters; ${usableVoters} can store them.`;
+  const doubted = doubtedIn(cluster);
+  const usable = doubted === 0 ? usableVoters : `at least ${usableVoters - doubted}`;
+  const heard = `Writes need ${needed} of ${counted(voters, "voter")}; ${usable} can store them.`;
   if (obstacle !== null && obstacle !== "no-leader") {
     const [word, headline, detail] = STOPS[obstacle];
     return { tone: "bad", word, headline, detail: `${heard} ${detail}` };
@@ -80,9 +82,10 @@ function judge(cluster: ClusterResponse): Verdict {
     const headline = `${why}Electing a leader. Writes wait.`;
     return { tone: "warn", word: "Electing", headline, detail };
   }
+  const spare = spareOf(cluster);
   const next =
     spare === 0
-      ? "If another node fails, writes stop."
+      ? `If another node fails, writes ${verdict.mayFail > 0 ? "may " : ""}stop.`
       : `Any ${spare === 1 ? "one node" : `${spelled(spare)} nodes`} may fail and writes go on.`;
   const detail = `${voters === 1 ? "There is one node: while it is away, nothing works." : next} ${heard}`;
   const [first] = findings;
@@ -92,6 +95,20 @@ function judge(cluster: ClusterResponse): Verdict {
   const headline = `Node ${leaderId} leads. ${first.text}`;
   const tone = first.level === "error" ? "bad" : "warn";
   return { tone, word: "Worth a look", headline, detail };
+}
+
+/**
+ * The voters that the verdict counts on, although they do not answer this node. A new leader counts
+ * on the old one for a moment, and a leader may reach a member that this node does not.
+ */
+export function doubtedIn({ members }: ClusterResponse): number {
+  return members.filter(({ role, isHeard, lacks }) => role === "voter" && !isHeard && !lacks)
+    .length;
+}
+
+/** How many nodes may fail, even if all that do not answer are down. */
+function spareOf(cluster: ClusterResponse): number {
+  return Math.max(0, (cluster.verdict?.mayFail ?? 0) - doubtedIn(cluster));
 }
 
 /** Describes the effects if this node fails now. */
@@ -104,5 +121,6 @@ export function ifItFails(member: MemberView, cluster: ClusterResponse): string 
   if (voters === 1) return "Everything stops until it is back";
   if (verdict.obstacle !== null) return "Writes have stopped already";
   if (verdict.mayFail === 0) return "Writes wait until a node is back";
+  if (spareOf(cluster) === 0) return "Writes may wait until a node is back";
   return member.id === leaderId ? "New election, under a second without writes" : "Nothing stops";
 }

@@ -1,7 +1,7 @@
 /**
- * Shows changes of keys as they happen, newest first. If there are too many to read, the omitted
- * ones are only counted. If the node no longer has the changes that the page has missed, the watch
- * goes on from the present, and marks the gap.
+ * Shows changes of values as they happen, newest first. The list marks each place at which changes
+ * are missing: they were too many, or the node's history no longer had them. It stays while the
+ * user looks at another view, and then goes on from where it was.
  */
 import { type ComponentChild, h } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
@@ -10,15 +10,16 @@ import { EventParser, type EventText } from "../../clients/encoding/server-event
 import { call, parseExactly } from "./api.ts";
 import { type ByteString, escaped, keyOf, shown, shownText } from "./bytes.ts";
 import { after, every } from "./clock.ts";
+import { type Listed, readKeys } from "./keys/pages.ts";
 import { matches, type Search, shownSearch, typedSearch } from "./keys/search.ts";
 import { BUFFERED_WATCH, CUT_WATCH } from "./proxy.ts";
-import { keysHash, watchHash } from "./route.ts";
-import { type Place, streamWhileSeen } from "./seen.ts";
+import { useLive } from "./reading.ts";
+import { keysHash, shownDatabase, watchHash } from "./route.ts";
+import { streamWhileSeen } from "./seen.ts";
 import { clockTime, counted, grouped } from "./words.ts";
 
 const KEPT = 500;
 const DRAW_MS = 200;
-const DRAWN = 40;
 const AGAIN_MS = 1_000;
 /** A node sends its first event at once. */
 const BEGINS_MS = 5_000;
@@ -35,20 +36,42 @@ interface Change {
   readonly value: string;
 }
 
-type Entry = Change | { readonly kind: "gap" };
+type Entry = Change | { readonly kind: "gap"; readonly text: string };
 
+/** One watch, which outlives its view. */
 interface Tail {
+  readonly hash: string;
+  /** The last received revision, or an empty text. */
+  last: string;
+  state: string;
+  isPaused: boolean;
   /** Newest first. */
-  readonly entries: readonly Entry[];
-  readonly leftOut: number;
-  /** How many changes wait for the end of a pause. */
-  readonly waiting: number;
-  readonly state: string;
+  entries: readonly Entry[];
+  /** What has come since the last drawing, oldest first. */
+  undrawn: readonly Entry[];
+  /** How many changes have come since then, including those that `undrawn` has no room for. */
+  arrived: number;
 }
 
+let latest: Tail | undefined;
+
 export function watchView({ search }: { readonly search: Search }): ComponentChild {
-  const [isPaused, setPaused] = useState(false);
-  const { entries, leftOut, waiting, state } = useTail(search, isPaused);
+  const db = shownDatabase();
+  const other = [
+    `A watch sees only database 0, so it cannot show database ${db}. `,
+    h("a", { href: keysHash(search) }, "Keys"),
+    " follows every database.",
+  ];
+  return h(
+    "div",
+    { class: "view" },
+    h("h1", {}, "Watch"),
+    db === 0 ? h(watching, { search }) : h("p", { class: "banner" }, other),
+  );
+}
+
+function watching({ search }: { readonly search: Search }): ComponentChild {
+  const [{ entries, arrived, state, isPaused }, togglePause] = useTail(search);
   const field = useRef<HTMLInputElement>(null);
   const onSubmit = (event: Event): void => {
     event.preventDefault();
@@ -64,21 +87,22 @@ export function watchView({ search }: { readonly search: Search }): ComponentChi
     "aria-label": "Watch keys that begin with, or match",
   };
   const pause = { type: "button", "aria-pressed": isPaused } as const;
-  return h(
-    "div",
-    { class: "view" },
-    h("h1", {}, "Watch"),
+  return [
     h("form", { class: "jump", onSubmit }, h("input", input), h("button", {}, "Watch")),
     h(
       "p",
       { class: "note" },
-      isPaused
-        ? `Paused. ${counted(waiting, "change")} ${waiting === 1 ? "has" : "have"} come since. `
-        : `${state} `,
-      leftOut > 0 &&
-        `${counted(leftOut, "change")} ${leftOut === 1 ? "was" : "were"} too fast to show. `,
-      h("button", { ...pause, onClick: () => setPaused(!isPaused) }, "Pause"),
+      h("button", { ...pause, onClick: togglePause }, "Pause"),
+      " ",
+      h(
+        "span",
+        {},
+        isPaused
+          ? `Paused. ${counted(arrived, "change")} ${arrived === 1 ? "has" : "have"} come since.`
+          : state,
+      ),
     ),
+    h(unwatched, { search }),
     h(
       "div",
       { class: "card tail", role: "log", "aria-live": "off", "aria-label": "Changes", tabIndex: 0 },
@@ -88,11 +112,35 @@ export function watchView({ search }: { readonly search: Search }): ComponentChi
         entries.map((entry) => entryView(entry, search)),
       ),
     ),
+  ];
+}
+
+/** Says what a watch cannot show, and warns if the first keys of the search are of that kind. */
+function unwatched({ search }: { readonly search: Search }): ComponentChild {
+  // A pattern lists the keys of all folders below.
+  const all = {
+    search: { ...search, parts: search.parts.length > 0 ? search.parts : [""] },
+    isReverse: false,
+  };
+  const { data } = useLive<Listed>((_, signal) => readKeys(all, undefined, signal), []);
+  const count = data?.rows.filter(({ about }) => about?.length !== undefined).length ?? 0;
+  const others = data?.databases.filter((db) => db !== 0) ?? [];
+  const unseen = [
+    ...(count > 0 ? [`${data?.cursor ? "at least " : ""}${counted(count, "such key")} here`] : []),
+    ...others.map((db) => `database ${db}`),
+  ];
+  return h(
+    "p",
+    { class: unseen.length > 0 ? "banner" : "note" },
+    "A watch shows only the values of database 0, and no hashes, lists, sets or streams. ",
+    unseen.length > 0 && h("b", {}, `It misses the changes of ${unseen.join(", and of ")}. `),
+    h("a", { href: keysHash(search) }, "The list of keys"),
+    " follows them all.",
   );
 }
 
 function entryView(entry: Entry, search: Search): ComponentChild {
-  if (entry.kind === "gap") return h("li", { key: entry, class: "gap" }, GAP);
+  if (entry.kind === "gap") return h("li", { key: entry, class: "gap" }, entry.text);
   const { revision, time, key, what, value } = entry;
   return h(
     "li",
@@ -106,49 +154,56 @@ function entryView(entry: Entry, search: Search): ComponentChild {
 }
 
 /** Watches the keys of a search, and reconnects after lost connections. */
-function useTail(search: Search, isPaused: boolean): Tail {
-  const [tail, setTail] = useState<Tail>({
-    entries: [],
-    leftOut: 0,
-    waiting: 0,
-    state: "Connecting.",
+function useTail(search: Search): readonly [Readonly<Tail>, () => void] {
+  const hash = watchHash(search);
+  const [tail] = useState(() => {
+    if (latest?.hash !== hash)
+      latest = { hash, last: "", state: "", isPaused: false, entries: [], undrawn: [], arrived: 0 };
+    latest.state = "Connecting.";
+    return latest;
   });
-  const paused = useRef(isPaused);
-  paused.current = isPaused;
+  const [, setDrawings] = useState(0);
+  const draw = (): void => setDrawings((count) => count + 1);
   useEffect(() => {
-    let undrawn: readonly Entry[] = [];
-    let arrived = 0;
     const stop = every(DRAW_MS, () => {
-      if (undrawn.length === 0) return;
-      const waiting = arrived;
-      if (paused.current) return setTail((last) => ({ ...last, waiting }));
-      const newest = undrawn.toReversed();
-      undrawn = [];
-      arrived = 0;
-      setTail(({ entries, leftOut, state }) => ({
-        entries: [...newest, ...entries].slice(0, KEPT),
-        leftOut: leftOut + waiting - countOf(newest),
-        waiting: 0,
-        state,
-      }));
+      if (tail.undrawn.length === 0) return;
+      if (!tail.isPaused) listUndrawn(tail);
+      draw();
     });
-    const say = (state: string): void => setTail((last) => ({ ...last, state }));
+    const say = (state: string): void => {
+      tail.state = state;
+      draw();
+    };
     const take = (told: readonly Entry[]): void => {
       const wanted = told.filter((entry) => entry.kind === "gap" || matches(search, entry.key));
-      arrived += countOf(wanted);
+      tail.arrived += countOf(wanted);
       // A gap stays, however many changes follow.
-      const all = undrawn.concat(wanted);
-      undrawn = all.filter(({ kind }, at) => kind === "gap" || at >= all.length - DRAWN);
+      const all = tail.undrawn.concat(wanted);
+      tail.undrawn = all.filter(({ kind }, at) => kind === "gap" || at >= all.length - KEPT);
     };
-    const leave = streamWhileSeen((signal, place) =>
-      follow(search.prefix, place, signal, say, take),
-    );
+    const leave = streamWhileSeen((signal) => follow(search.prefix, tail, signal, say, take));
     return () => {
       stop();
       leave();
     };
   }, []);
-  return tail;
+  const togglePause = (): void => {
+    tail.isPaused = !tail.isPaused;
+    draw();
+  };
+  return [tail, togglePause];
+}
+
+function listUndrawn(tail: Tail): void {
+  const newest = tail.undrawn.toReversed();
+  const leftOut = tail.arrived - countOf(newest);
+  const text = `${counted(leftOut, "change")} ${leftOut === 1 ? "is" : "are"} missing here: the list has room for ${KEPT}.`;
+  tail.entries =
+    leftOut > 0
+      ? [...newest, { kind: "gap", text }]
+      : [...newest, ...tail.entries].slice(0, Math.max(KEPT, newest.length));
+  tail.undrawn = [];
+  tail.arrived = 0;
 }
 
 function countOf(entries: readonly Entry[]): number {
@@ -165,14 +220,14 @@ async function* eventsOf(body: ReadableStream<Uint8Array>): AsyncGenerator<Event
 
 async function follow(
   prefix: ByteString,
-  place: Place,
+  place: Pick<Tail, "last">,
   signal: AbortSignal,
   say: (state: string) => void,
   take: (entries: readonly Entry[]) => void,
 ): Promise<void> {
   const skipGap = (): void => {
     place.last = "";
-    take([{ kind: "gap" }]);
+    take([{ kind: "gap", text: GAP }]);
     say("Connecting.");
   };
   while (!signal.aborted) {

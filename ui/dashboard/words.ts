@@ -74,7 +74,7 @@ export function kindOf({ code, fields, level }: NodeEvent): EventKind {
     return typeof fields["leader"] === "number" ? "leader" : "election";
   }
   if (fields["flushMs"] !== undefined || fields["stallMs"] !== undefined) return "slow";
-  if (code === "link-lost" || code === "dial-failed") return "link";
+  if (code.startsWith("link-") || code === "dial-failed") return "link";
   if (fields["members"] !== undefined && fields["before"] !== undefined) return "members";
   if (code.startsWith("snapshot-")) return "snapshot";
   return level === "info" ? "other" : "trouble";
@@ -89,11 +89,12 @@ export function fieldsText({ fields }: NodeEvent): string {
 }
 
 export function eventTitle(event: NodeEvent): string {
-  const { message, fields, times } = event;
-  const { leader, term, role, cause } = fields;
+  const { code, message, fields, times } = event;
+  const { leader, term, role, cause, status } = fields;
   const again = times > 1 ? ` (${times} times)` : "";
   const hasLeader = typeof leader === "number" && role !== undefined;
   const what = hasLeader ? `node ${leader} leads in term ${term}` : message;
   const why = typeof cause === "string" ? `: ${cause}` : "";
-  return `${what.charAt(0).toUpperCase()}${what.slice(1)}${why}.${again}`;
+  const refused = code === "other" && Number(status) >= 400 ? " was refused" : "";
+  return `${what.charAt(0).toUpperCase()}${what.slice(1)}${refused}${why}.${again}`;
 }

@@ -1,17 +1,21 @@
 /**
  * Writes only over what the user saw. Every form and button writes through `useWrite`. A change
  * names the state that the user saw, and the node checks that state with the write. If the state is
- * another by then, the page shows the present one, and writes nothing until the user chooses.
+ * another by then, the page shows the present one, and writes nothing until the user chooses. It
+ * also asks before each try that would do a harm that the user has not accepted.
  */
 import { type ComponentChild, h } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { isRefused, type Refused, unreachable } from "./api.ts";
+import { type Labels, labelled } from "./labels.ts";
 import { Once, type Unanswered } from "./once.ts";
-import { type Conflict, conflictView, refusalView } from "./outcome.ts";
+import { type Conflict, conflictView, type Harm, harmView, refusalView } from "./outcome.ts";
 import { refresh } from "./reading.ts";
 
 /** How often a write is repeated after changes that do not concern the user. */
 const TRIES_MAX = 5;
+/** Without this room, nobody could accept a harm that grows with each write of a busy client. */
+const HARM_GROWTH_MAX = 1.1;
 
 /** Undefined if the write is done. */
 export type Outcome = Refused | undefined;
@@ -31,6 +35,8 @@ export interface Change<State> {
   /** Must be refused with status 412 unless `state` is still the present one. */
   readonly write: (state: State, once: Once) => Promise<Outcome>;
   readonly read: () => Promise<State | Refused>;
+  /** A dry run of `write`, which is refused like it. Undefined stands for no harm. */
+  readonly harm?: (state: State) => Promise<Harm | Outcome>;
   /** Whether the states differ only in what the write leaves alone, such as other fields. */
   readonly isSame?: (seen: State, present: State) => boolean;
   /** Writes without a check. Nothing else can change a key that others write all the time. */
@@ -53,6 +59,7 @@ interface Later<State> {
 type Step<State> =
   | { readonly at: "rest" | "sending" | "typed-on" }
   | { readonly at: "refused"; readonly refused: Refused }
+  | { readonly at: "asking"; readonly harm: Harm; readonly accept: () => void }
   | {
       readonly at: "conflict";
       readonly change: Change<State>;
@@ -82,7 +89,7 @@ interface Sent<State> {
 
 type Work<State> = (once: Once) => Promise<Step<State>>;
 
-export function useWrite<State = never>(): Writer<State> {
+export function useWrite<State = never>(labels: Labels = {}): Writer<State> {
   const [step, setStep] = useState<Step<State>>({ at: "rest" });
   const unanswered = useRef<Sent<State> | undefined>(undefined);
   // It lives as long as the warning of a lost answer is shown.
@@ -98,13 +105,21 @@ export function useWrite<State = never>(): Writer<State> {
     if (next.at === "rest") done?.();
     refresh();
   };
-  const attempt = (change: Change<State>, over: State, write = change.write): void => {
+  const attempt = (
+    change: Change<State>,
+    over: State,
+    write = change.write,
+    accepted = 0,
+  ): void => {
     const { seen, read, isSame } = change;
     const mayBeOwn = unanswered.current !== undefined;
     void settle(async (once) => {
       let state = over;
       for (let tries = 1; ; tries++) {
-        const refused = await write(state, once);
+        const harm = await change.harm?.(state);
+        if (harm !== undefined && !isRefused(harm) && harm.amount > accepted * HARM_GROWTH_MAX)
+          return { at: "asking", harm, accept: () => attempt(change, state, write, harm.amount) };
+        const refused = isRefused(harm) ? harm : await write(state, once);
         unanswered.current = refused?.outcome === "unknown" ? { seen, state } : undefined;
         if (refused === undefined) return stepAfterWrite(change, isShown);
         // Once the view has gone, the address may name another database.
@@ -133,21 +148,34 @@ export function useWrite<State = never>(): Writer<State> {
       attempt(change, sent !== undefined && sent.seen === change.seen ? sent.state : change.seen);
     },
     send: (write, done) => void settle(async (once) => stepAfter(await write(once)), done),
-    outcome: (latest) => {
-      if (step.at === "refused") return h(refusalView, { refused: step.refused });
-      if (step.at === "typed-on") return h("p", { class: "banner", role: "status" }, TYPED_ON);
-      if (step.at !== "conflict") return false;
-      const { present, how } = step;
-      const change = latest ?? step.change;
-      const { force } = change;
-      return h(conflictView, {
-        conflict: how === "busy" ? BUSY : conflictOf(change.explain(present), step.mayBeOwn),
-        leave: reset,
-        insist: () => attempt(change, present),
-        force: how === "first" || !force ? undefined : () => attempt(change, present, force),
-      });
-    },
+    outcome: (latest) => stepView(step, { labels, latest, leave: reset, attempt }),
   };
+}
+
+interface StepProps<State> {
+  readonly labels: Labels;
+  readonly latest: Change<State> | undefined;
+  readonly leave: () => void;
+  readonly attempt: (change: Change<State>, over: State, write?: Change<State>["write"]) => void;
+}
+
+function stepView<State>(
+  step: Step<State>,
+  { labels, latest, leave, attempt }: StepProps<State>,
+): ComponentChild {
+  if (step.at === "refused") return h(refusalView, { refused: labelled(step.refused, labels) });
+  if (step.at === "asking") return h(harmView, { ...step, leave });
+  if (step.at === "typed-on") return h("p", { class: "banner", role: "status" }, TYPED_ON);
+  if (step.at !== "conflict") return false;
+  const { present, how } = step;
+  const change = latest ?? step.change;
+  const { force } = change;
+  return h(conflictView, {
+    conflict: how === "busy" ? BUSY : conflictOf(change.explain(present), step.mayBeOwn),
+    leave,
+    insist: () => attempt(change, present),
+    force: how === "first" || !force ? undefined : () => attempt(change, present, force),
+  });
 }
 
 const BUSY: Conflict = {

@@ -46,7 +46,7 @@ test("a backup is taken in the page, and it tells how those of a schedule went",
     const place = join(directory, "kept");
     assert.equal(await type(["backup", "--to", place, "--verify"], env), 0);
     const kept = page.getByRole("row", { name: new RegExp(`:${place} `, "u") });
-    await kept.getByText("1 keys at revision").waitFor();
+    await kept.getByText("1 key at revision").waitFor();
     await kept.getByText("verified").waitFor();
     await kept.getByText(/^Kept, /u).waitFor();
 

@@ -85,8 +85,8 @@ async function countsLeftOut(page: Page): Promise<void> {
   await kv.deleteRange({ prefix: "mass/" });
   await page.getByText("1,500 changes have come since.").waitFor();
   await button(page, "Pause").click();
-  await page.getByText("1,460 changes were too fast to show.").waitFor();
-  assert.equal(await page.locator(".tail li").count(), 40);
+  await page.getByText("1,000 changes are missing here").waitFor();
+  assert.equal(await page.locator(".tail li").count(), 501);
 }
 
 async function watchesPatterns(page: Page): Promise<void> {

@@ -9,6 +9,7 @@ import { onText } from "../controls.ts";
 import { draftsOf } from "../drafts.ts";
 import { bytesText, grouped } from "../words.ts";
 import { type Change, useWrite } from "../writing.ts";
+import { TTL_LABELS } from "./expiry.ts";
 import { laidOut, SHOWN_BYTES_MAX } from "./json-layout.ts";
 import { type KeyState, valueChange } from "./key-state.ts";
 import { withLineEnds, withLineFeeds } from "./line-ends.ts";
@@ -46,7 +47,7 @@ export function editor(props: EditorProps): ComponentChild {
   const { target, draftName, present, ttl } = props;
   const [draft, setDraft, latest] = useValueDraft(draftName);
   const [, setKeyDraft] = useValueDraft(target ?? draftName);
-  const writer = useWrite<KeyState>();
+  const writer = useWrite<KeyState>(TTL_LABELS);
   // The user reads and selects before the first keystroke, so the text must not follow the key.
   const [opened] = useState(present);
   const seen = draft?.seen ?? opened;

@@ -7,6 +7,8 @@ import { useWrite } from "../writing.ts";
 import { expiryText } from "./facts.ts";
 import { expiryChange, type KeyState } from "./key-state.ts";
 
+export const TTL_LABELS = { ttl: "Expire in" } as const;
+
 interface ExpiryProps {
   readonly target: ByteString;
   readonly present: KeyState;
@@ -16,7 +18,7 @@ interface ExpiryProps {
 export function expiryForm({ target, present, close }: ExpiryProps): ComponentChild {
   const [seen] = useState(present);
   const [ttl, setTtl] = useState("");
-  const writer = useWrite<KeyState>();
+  const writer = useWrite<KeyState>(TTL_LABELS);
   const set = (to: string | null): void =>
     writer.run({ ...expiryChange(target, seen, to), done: close });
   const onSubmit = (event: Event): void => {
@@ -57,5 +59,5 @@ export function ttlField(
     size: 14,
     required,
   };
-  return h("label", {}, "Expire in ", h("input", field));
+  return h("label", {}, `${TTL_LABELS.ttl} `, h("input", field));
 }

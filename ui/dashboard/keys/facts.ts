@@ -1,6 +1,6 @@
 /** The type, the size and the expiry of a key, in words. */
 import type { JsonDescription } from "../../../clients/contract.ts";
-import { bytesText, duration, grouped } from "../words.ts";
+import { bytesText, counted, duration, grouped } from "../words.ts";
 
 export function typeText({ type }: JsonDescription): string {
   return type === "json" ? "JSON" : type.replace("-", " ");
@@ -8,8 +8,7 @@ export function typeText({ type }: JsonDescription): string {
 
 /** Empty for a value. */
 export function countText({ length }: JsonDescription): string {
-  if (length === undefined) return "";
-  return length === 1 ? "1 element" : `${grouped(length)} elements`;
+  return length === undefined ? "" : counted(length, "element");
 }
 
 /** Empty for a key that stays. */

@@ -6,7 +6,7 @@ import { massDeletion } from "../mass-deletion.ts";
 import { failedRead } from "../outcome.ts";
 import { useLive, usePages } from "../reading.ts";
 import { keysHash, shownDatabase } from "../route.ts";
-import { grouped } from "../words.ts";
+import { counted, grouped } from "../words.ts";
 import { type Asked, countOf, deleteAll, joined, type Listed, readKeys } from "./pages.ts";
 import { rows } from "./rows.ts";
 import { type Search, shownSearch, typedSearch } from "./search.ts";
@@ -109,8 +109,9 @@ function foot({ search, isReverse, listed, turn }: FootProps): ComponentChild {
   const place = `at revision ${grouped(listed.revision)}`;
   const whose = listed.isStale ? ", as this node has them" : "";
   const isPattern = search.parts.length > 0;
-  const found = isPattern ? `of ${grouped(listed.searched)} keys match` : "rows";
-  const loaded = `${grouped(listed.rows.length)} ${found}${more}, ${place}${whose}`;
+  const { length } = listed.rows;
+  const matching = `${grouped(length)} of ${counted(listed.searched, "key")} ${length === 1 ? "matches" : "match"}`;
+  const loaded = `${isPattern ? matching : counted(length, "row")}${more}, ${place}${whose}`;
   return h(
     "footer",
     {},
@@ -135,7 +136,9 @@ function folderDeletion(prefix: ByteString): ComponentChild {
     name: shown(prefix),
     count: async () => {
       const found = await countOf(prefix);
-      return typeof found === "string" ? `${found} have this prefix.` : found;
+      return typeof found === "string"
+        ? `${found} ${found === "1 key" ? "has" : "have"} this prefix.`
+        : found;
     },
     remove: (tell) => deleteAll(prefix, tell),
   });

@@ -64,9 +64,21 @@ export function valueChange(
         return { text: `This key is a ${typeText(present.about)}, which a value cannot replace.` };
       }
       const insist = `Write mine over ${grouped(present.revision)}`;
-      // The write keeps the present expiry or lease.
-      const kept = changedEnds(seen, present)?.present;
-      return { ...conflictOf(seen, present, insist), mine: withEnd(mine(), kept) };
+      const conflict = conflictOf(seen, present, insist);
+      const { ttl } = written();
+      // Without a `ttl`, the write keeps the present expiry or lease.
+      if (ttl === undefined)
+        return { ...conflict, mine: withEnd(mine(), changedEnds(seen, present)?.present) };
+      const theirs = endText(present);
+      const own = ttl === null ? NO_END : `expires in ${ttl}`;
+      if (theirs === own) return { ...conflict, mine: mine() };
+      return {
+        ...conflict,
+        present: withEnd(textOf(present), theirs),
+        mine: withEnd(mine(), own),
+        // A file has no text to compare, so the button names the new end, too.
+        insist: `${insist}, ${ttl === null ? "never to expire" : `to expire in ${ttl}`}`,
+      };
     },
   };
 }
@@ -113,6 +125,7 @@ export function expiryChange(
   };
 }
 
+const NO_END = "no expiry";
 const GONE = "The key has expired or was deleted.";
 
 function conflictOf(seen: KeyState, present: KeyState, insist: string): Conflict {
@@ -145,7 +158,7 @@ function isLeased({ about }: Existing): boolean {
 
 function endText(state: Existing): string {
   if (isLeased(state)) return expiryText(state.about);
-  return state.endsAt === undefined ? "no expiry" : `expires ${dateText(new Date(state.endsAt))}`;
+  return state.endsAt === undefined ? NO_END : `expires ${dateText(new Date(state.endsAt))}`;
 }
 
 function withEnd(text: string | undefined, end: string | undefined): string | undefined {

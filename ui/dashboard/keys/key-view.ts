@@ -1,7 +1,8 @@
 /** Shows one key as it is now, whatever it holds, and lets the user delete it. */
-import { type ComponentChild, h, type RefObject } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { type ComponentChild, h } from "preact";
+import { useRef, useState } from "preact/hooks";
 import { type ByteString, shown } from "../bytes.ts";
+import { useDismissal, useInSight } from "../opening.ts";
 import { failedRead } from "../outcome.ts";
 import { useLive } from "../reading.ts";
 import { bytesText, grouped } from "../words.ts";
@@ -37,16 +38,6 @@ export function keyView({ target }: { readonly target: ByteString }): ComponentC
   );
 }
 
-/** On a phone, the card of a key is below the list, and would be out of sight. */
-function useInSight(isRead: boolean): RefObject<HTMLElement | null> {
-  const card = useRef<HTMLElement>(null);
-  useEffect(() => {
-    const top = card.current?.getBoundingClientRect().top ?? 0;
-    if (isRead && top > innerHeight / 3) card.current?.scrollIntoView();
-  }, [isRead]);
-  return card;
-}
-
 function facts(state: Exclude<KeyState, { readonly kind: "absent" }>): ComponentChild {
   const { about, revision, isStale } = state;
   const content =
@@ -65,6 +56,8 @@ interface DeletionProps {
 /** Asks for a confirmation in place. */
 function deletion({ present, remove }: DeletionProps): ComponentChild {
   const [seen, setSeen] = useState<KeyState>();
+  const ref = useRef<HTMLElement>(null);
+  useDismissal(ref, seen && (() => setSeen(undefined)));
   const onClick = (): void => {
     if (seen !== undefined) remove(seen);
     setSeen(seen === undefined ? present : undefined);
@@ -72,7 +65,7 @@ function deletion({ present, remove }: DeletionProps): ComponentChild {
   const text = seen === undefined ? "Delete…" : `Delete it at ${grouped(seen.revision)}`;
   return h(
     "span",
-    { class: "deletion" },
+    { class: "deletion", ref },
     seen !== undefined &&
       h("button", { type: "button", onClick: () => setSeen(undefined) }, "Keep it"),
     h("button", { type: "button", class: "danger", onClick }, text),

@@ -7,7 +7,7 @@ import type { DescriptionPage, JsonDescription } from "../../../clients/contract
 import { call, look, type Refused } from "../api.ts";
 import { type ByteString, escaped, keyOf } from "../bytes.ts";
 import { inDatabase } from "../route.ts";
-import { grouped } from "../words.ts";
+import { counted } from "../words.ts";
 import { matches, type Search } from "./search.ts";
 
 const PAGE_ITEMS = 500;
@@ -118,7 +118,7 @@ export async function countOf(prefix: ByteString): Promise<string | Refused> {
   if (answer.kind === "refused") return answer;
   const { count, collections = 0 }: { count: number; collections?: number } =
     await answer.response.json();
-  return `${collections < COLLECTIONS_COUNTED_MAX ? "" : "At least "}${grouped(count + collections)} keys`;
+  return `${collections < COLLECTIONS_COUNTED_MAX ? "" : "At least "}${counted(count + collections, "key")}`;
 }
 
 /** Returns the folder of a key or a prefix: everything up to its last `/` or `:`. */

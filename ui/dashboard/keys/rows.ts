@@ -111,7 +111,7 @@ function scrollTo(box: HTMLElement, row: number): void {
 /** The name lacks the folder, which is the same for all rows. */
 function nameAndFacts(prefix: ByteString, { key, about }: Row): ComponentChild {
   return [
-    h("span", {}, shown(key.slice(folderOf(prefix).length)) || shown(key)),
+    h("span", { title: shown(key) }, shown(key.slice(folderOf(prefix).length)) || shown(key)),
     h("small", {}, about && factsText(about)),
   ];
 }

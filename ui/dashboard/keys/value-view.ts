@@ -2,7 +2,7 @@
 import { type ComponentChild, h } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { saved } from "../saved.ts";
-import { bytesText, grouped } from "../words.ts";
+import { bytesText, counted } from "../words.ts";
 import { diffOf } from "./diff.ts";
 import { laidOut, SHOWN_BYTES_MAX } from "./json-layout.ts";
 import type { Value } from "./record.ts";
@@ -81,6 +81,6 @@ export function diffView(props: {
     "pre",
     { class: "value diff", tabIndex: 0, "aria-label": "What differs" },
     lines,
-    left > 0 && `… and ${grouped(left)} lines more`,
+    left > 0 && `… and ${counted(left, "line")} more`,
   );
 }

@@ -4,6 +4,7 @@ import { useLayoutEffect, useState } from "preact/hooks";
 import { type ByteString, shown, typed } from "../bytes.ts";
 import { onText } from "../controls.ts";
 import { draftsOf } from "../drafts.ts";
+import { useInSight } from "../opening.ts";
 import { keysHash, shownDatabase, watchHash } from "../route.ts";
 import { editor } from "./editor.ts";
 import { ttlField } from "./expiry.ts";
@@ -18,9 +19,10 @@ interface KeysProps {
 }
 
 export function keysView({ search, target }: KeysProps): ComponentChild {
-  const [isNew, setNew] = useState(false);
+  // Each press of "New key" brings its form into sight; 0 while that is closed.
+  const [presses, setPresses] = useState(0);
   useLayoutEffect(() => {
-    if (target !== undefined) setNew(false);
+    if (target !== undefined) setPresses(0);
   }, [target]);
   return h(
     "div",
@@ -30,7 +32,11 @@ export function keysView({ search, target }: KeysProps): ComponentChild {
       { class: "heading" },
       h("h1", {}, "Keys"),
       shownDatabase() === 0 && h("a", { href: watchHash(search) }, "Watch these"),
-      h("button", { type: "button", class: "main", onClick: () => setNew(true) }, "New key"),
+      h(
+        "button",
+        { type: "button", class: "main", onClick: () => setPresses(presses + 1) },
+        "New key",
+      ),
     ),
     h(
       "div",
@@ -41,7 +47,7 @@ export function keysView({ search, target }: KeysProps): ComponentChild {
   );
 
   function beside(): ComponentChild {
-    if (isNew) return h(newKey, { search, close: () => setNew(false) });
+    if (presses > 0) return h(newKey, { search, presses, close: () => setPresses(0) });
     if (target !== undefined) return h(keyView, { target, key: target });
     const words = "Choose a key to view or edit its value, or to see its history.";
     return h("p", { class: "card empty" }, words);
@@ -56,10 +62,11 @@ const useNewKeyDraft = draftsOf<{ readonly name?: string; readonly ttl?: string 
 
 interface NewProps {
   readonly search: Search;
+  readonly presses: number;
   readonly close: () => void;
 }
 
-function newKey({ search, close }: NewProps): ComponentChild {
+function newKey({ search, presses, close }: NewProps): ComponentChild {
   const [{ name = shown(search.prefix), ttl = "" } = {}, setDraft] = useNewKeyDraft();
   const key = typed(name);
   const isValid = key.length > 0 && key.length <= KEY_BYTES_MAX;
@@ -75,7 +82,7 @@ function newKey({ search, close }: NewProps): ComponentChild {
   const field = { id: "new-key", class: "mono", value: name, onInput, autocomplete: "off" };
   return h(
     "section",
-    { class: "card record", "aria-labelledby": "new" },
+    { class: "card record", "aria-labelledby": "new", ref: useInSight(presses) },
     h("header", {}, h("h2", { id: "new" }, "New key")),
     h("p", { class: "name" }, h("label", { for: "new-key" }, "Key"), h("input", field)),
     h("p", { class: "hint" }, "Bytes that are not text are typed as \\xHH."),

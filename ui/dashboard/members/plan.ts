@@ -9,6 +9,8 @@ import type { MembersChangedResponse, MemberView, Quorum } from "../../../client
 import { shellWord } from "../../../clients/contract.ts";
 import { isRefused, type Refused } from "../api.ts";
 import { copied } from "../copied.ts";
+import { labelled } from "../labels.ts";
+import { useDismissal } from "../opening.ts";
 import { spelled } from "../words.ts";
 import { useWrite } from "../writing.ts";
 import { type Change, deedOf, KINDS, needsAddresses } from "./change.ts";
@@ -21,6 +23,12 @@ const NAMES: Readonly<Record<Change["kind"], string>> = {
   promote: "Let an observer vote",
   transfer: "Let another node lead",
 };
+
+const LABELS = {
+  "The field id": "Its id",
+  peerAddress: "Address for the other nodes",
+  clientAddress: "Address for clients",
+} as const;
 
 interface PlanProps {
   readonly members: readonly MemberView[];
@@ -40,7 +48,7 @@ export function plan({ members, chosen, changed }: PlanProps): ComponentChild {
   const [change, setChange] = useState(chosen);
   const [step, setStep] = useState<Step>({ at: "form" });
   const question = useRef(0);
-  const writer = useWrite<Preview>();
+  const writer = useWrite<Preview>(LABELS);
   const edit = (fields: Partial<Change>): void => {
     question.current++;
     setChange({ ...change, ...fields });
@@ -61,11 +69,10 @@ export function plan({ members, chosen, changed }: PlanProps): ComponentChild {
     writer.run({ ...previewedChange(seen, made), done: changed });
   };
   const isAsking = step.at === "asking" || writer.at === "sending";
+  const ref = useRef<HTMLElement>(null);
+  useDismissal(ref, step.at === "planned" && writer.at === "rest" ? () => edit({}) : undefined);
   useEffect(() => {
-    question.current++;
-    setChange(chosen);
-    setStep({ at: "form" });
-    writer.reset();
+    edit({ ...UNTYPED, ...chosen });
     // A complete change is previewed at once.
     if (chosen.id !== 0 && !needsAddresses(chosen)) void preview(chosen);
   }, [chosen]);
@@ -75,7 +82,7 @@ export function plan({ members, chosen, changed }: PlanProps): ComponentChild {
   };
   return h(
     "section",
-    { class: "card plan", "aria-labelledby": "plan" },
+    { class: "card plan", "aria-labelledby": "plan", ref },
     h("header", {}, h("h2", { id: "plan" }, "Plan a change")),
     h(
       "div",
@@ -119,11 +126,11 @@ function fieldsOf(change: Change, members: readonly MemberView[], edit: Edit): C
   return [
     field("Change", "select", { value: change.kind }, onKind, kinds),
     change.kind === "add"
-      ? field("Its id", "input", { ...number, value: change.id }, onId)
+      ? field(LABELS["The field id"], "input", { ...number, value: change.id }, onId)
       : field("Node", "select", { value: change.id }, onId, ids),
     needsAddresses(change) && [
       field(
-        "Address for the other nodes",
+        LABELS.peerAddress,
         "input",
         {
           ...address,
@@ -133,7 +140,7 @@ function fieldsOf(change: Change, members: readonly MemberView[], edit: Edit): C
         (peerAddress) => edit({ peerAddress }),
       ),
       field(
-        "Address for clients",
+        LABELS.clientAddress,
         "input",
         {
           ...address,
@@ -195,7 +202,7 @@ function effect(step: Step, make: Make): ComponentChild {
         "p",
         { class: "banner", role: "alert" },
         h("b", {}, "Refused. "),
-        step.refused.message,
+        labelled(step.refused, LABELS).message,
       );
     case "planned":
       return planned(step, make);

@@ -1,7 +1,7 @@
-/** Shows the jobs of one state, and lets the user delete them, retry them or run them now. */
+/** Shows the jobs of one state or one job, and lets the user delete, retry or run them now. */
 import { type ComponentChild, h } from "preact";
 import { useState } from "preact/hooks";
-import type { JobFailure, JobListPage, JobState } from "../../../clients/contract.ts";
+import type { JobFailure, JobState } from "../../../clients/contract.ts";
 import { shown, shownText } from "../bytes.ts";
 import { pager } from "../controls.ts";
 import { failedRead } from "../outcome.ts";
@@ -9,9 +9,10 @@ import { useLive } from "../reading.ts";
 import { sure } from "../sure.ts";
 import { ago, ahead, bytesText, grouped } from "../words.ts";
 import type { Outcome, Writer } from "../writing.ts";
-import { deleteJob, type Queue, readJobs, retry, runNow } from "./calls.ts";
+import { deleteJob, type Job, type Queue, readJob, readJobs, retry, runNow } from "./calls.ts";
 
-type Job = JobListPage["jobs"][number];
+/** Browsers are slow with longer texts. Base64 can be cut after any four characters. */
+const SHOWN_CHARACTERS = 64 * 1_024;
 
 interface JobsProps {
   readonly queue: Queue;
@@ -34,7 +35,29 @@ export function jobsView(props: JobsProps): ComponentChild {
   ];
 }
 
-function jobItem(job: Job, { queue, state, send }: JobsProps): ComponentChild {
+export function foundJob({
+  queue,
+  id,
+  send,
+}: Omit<JobsProps, "state"> & { readonly id: string }): ComponentChild {
+  const isId = /^\d{1,19}-\d{1,19}$/u.test(id);
+  const { data, refused } = useLive(async () => (isId ? readJob(queue, id) : { jobs: [] }), []);
+  const [job] = data?.jobs ?? [];
+  const none = isId
+    ? "There is no such job. It may be done, cancelled, or in another dead-letter queue."
+    : "An id looks like 1700000000000-0.";
+  return [
+    failedRead(refused),
+    job === undefined
+      ? data && h("p", { class: "empty" }, none)
+      : h("ul", { class: "jobs" }, jobItem(job, { queue, send, state: job.state })),
+  ];
+}
+
+function jobItem(
+  job: Job & { readonly state?: JobState },
+  { queue, state, send }: JobsProps,
+): ComponentChild {
   const { id, failure, wholeBytes, dueInMs, expiresInMs } = job;
   const isDead = state === "dead";
   const deliveries = isDead ? failure?.deliveries : job.deliveries;
@@ -48,6 +71,7 @@ function jobItem(job: Job, { queue, state, send }: JobsProps): ComponentChild {
       "div",
       { class: "about" },
       h("b", { class: "mono" }, id),
+      job.state && h("b", {}, job.state),
       job.group !== undefined && h("span", {}, `group ${shownText(job.group)}`),
       deliveries !== undefined &&
         h("span", {}, `${grouped(deliveries)} ${deliveries === 1 ? "delivery" : "deliveries"}`),
@@ -62,7 +86,7 @@ function jobItem(job: Job, { queue, state, send }: JobsProps): ComponentChild {
     h(
       "div",
       { class: "filters" },
-      isDead && button("Retry", () => retry(queue, 1, id)),
+      isDead && button("Retry", () => retry(queue, id)),
       state === "delayed" && button("Run now", () => runNow(queue.name, id)),
       h(sure, { text: "Delete", name: id, act: remove }),
     ),
@@ -78,5 +102,7 @@ function failureFacts(id: string, { firstId, time }: JobFailure): ComponentChild
 
 function bodyText(job: Job): string {
   const { previewType: type = job.type, preview: value = job.value } = job;
-  return type === "binary" ? shown(atob(String(value))) : String(value);
+  const whole = String(value);
+  const start = whole.slice(0, SHOWN_CHARACTERS);
+  return (type === "binary" ? shown(atob(start)) : start) + (start === whole ? "" : "…");
 }

@@ -1,15 +1,15 @@
 /**
  * Changes the limits of a queue or a group. A PUT replaces all limits, so the draft has only the
  * fields in which the user has typed, and the others come from the limits over which the page
- * writes. Limits have no revision, so the page compares them itself, right before the write.
+ * writes. The lists have no ETags, so the page reads the limits again for its condition.
  */
 import { type ComponentChild, h } from "preact";
 import type { StoredLimits } from "../../../clients/contract.ts";
-import { isRefused } from "../api.ts";
+import type { ByteString } from "../bytes.ts";
 import { onText } from "../controls.ts";
 import { type Drafted, draftsOf } from "../drafts.ts";
 import { grouped } from "../words.ts";
-import { type Change, OUTDATED, useWrite } from "../writing.ts";
+import { type Change, useWrite } from "../writing.ts";
 import { limitsWriter, readLimits, type Target } from "./calls.ts";
 
 const NUMBERS = [
@@ -17,6 +17,14 @@ const NUMBERS = [
   ["rate", "Starts"],
   ["perMs", "Per milliseconds"],
 ] as const;
+
+const LABELS = {
+  ...Object.fromEntries(NUMBERS),
+  "The field per": "Per milliseconds",
+  "a window": "Per milliseconds",
+  "a rate": "Starts",
+  ordered: "Order",
+};
 
 type Part = "own" | "eachGroup";
 type FieldName = (typeof NUMBERS)[number][0] | "ordered";
@@ -33,6 +41,15 @@ export function useLimitsDraft({ name, group }: Target): Drafted<Draft> {
   return useDraft(JSON.stringify([name, group]));
 }
 
+/** The groups of a queue whose forms are open. */
+export function useDraftedGroups(queue: ByteString): readonly ByteString[] {
+  const [, , , names] = useDraft();
+  return names().flatMap((each) => {
+    const [name, group]: [ByteString, ByteString | null] = JSON.parse(each);
+    return name === queue && group !== null ? [group] : [];
+  });
+}
+
 export function limitsForm({
   target,
   draft,
@@ -41,7 +58,7 @@ export function limitsForm({
   readonly draft: Draft;
 }): ComponentChild {
   const [, setDraft] = useLimitsDraft(target);
-  const writer = useWrite<StoredLimits>();
+  const writer = useWrite<StoredLimits>(LABELS);
   const close = (): void => setDraft(() => undefined);
   const change = { ...changeOf(target, draft), done: close };
   const onSubmit = (event: Event): void => {
@@ -111,11 +128,8 @@ function changeOf(target: Target, draft: Draft): Change<StoredLimits> {
   return {
     seen: draft.seen,
     read: () => readLimits(target),
-    write: async (state, once) => {
-      const present = await readLimits(target);
-      if (isRefused(present)) return present;
-      return limitsText(present) === limitsText(state) ? write(once, limitsOver(state)) : OUTDATED;
-    },
+    write: (state, once) =>
+      write(once, limitsOver(state), (present) => limitsText(present) === limitsText(state)),
     isDone: (present) => limitsText(present) === limitsText(limitsOver(present)),
     explain: (present) => ({
       text: "Someone else has changed the limits.",

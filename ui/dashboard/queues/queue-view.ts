@@ -13,11 +13,11 @@ import { useLive } from "../reading.ts";
 import { queuesHash } from "../route.ts";
 import { sure } from "../sure.ts";
 import { grouped } from "../words.ts";
-import { useWrite } from "../writing.ts";
-import { addJob, type Queue, retry } from "./calls.ts";
+import { useWrite, type Writer } from "../writing.ts";
+import { addJob, type NewJob, type Queue, retryAll } from "./calls.ts";
 import { countsView } from "./counts.ts";
 import { groupsView } from "./groups.ts";
-import { jobsView } from "./jobs.ts";
+import { foundJob, jobsView } from "./jobs.ts";
 import { limitsView } from "./limits.ts";
 import { schedulesView } from "./schedules.ts";
 
@@ -29,22 +29,10 @@ const STATES = [
 ] as const;
 
 export function queueView({ name }: { readonly name: ByteString }): ComponentChild {
-  const [state, setState] = useState<JobState>("waiting");
   const [deadText, setDeadText] = useState("");
   const { send, outcome } = useWrite();
   const queue = { name, deadLetter: typed(deadText) || `${name}:dead` };
   const { data: counts, refused } = useLive(() => readCounts(name, queue.deadLetter), [deadText]);
-  const dead = counts?.dead ?? 0;
-  const tabs = STATES.map(([each, title]) => {
-    const onClick = () => setState(each);
-    return h("button", { type: "button", "aria-pressed": each === state, onClick }, title);
-  });
-  const retryAll = {
-    text: "Retry all",
-    name: shown(name),
-    act: () => send(() => retry(queue, dead)),
-  };
-  const deadField = { class: "mono", value: deadText, placeholder: `${shown(name)}:dead` };
   return h(
     "div",
     { class: "view queue" },
@@ -60,26 +48,65 @@ export function queueView({ name }: { readonly name: ByteString }): ComponentChi
     counts && h(limitsView, { name, isPaused: counts.paused === true }),
     h(groupsView, { name }),
     h(schedulesView, { queue: name, send }),
-    h(
-      "section",
-      { class: "card", "aria-label": "Jobs" },
-      h("header", {}, h("h2", {}, "Jobs"), h("div", { class: "filters" }, tabs)),
-      state === "dead" &&
-        h(
-          "div",
-          { class: "choice" },
-          h(
-            "label",
-            {},
-            "Dead-letter queue ",
-            h("input", { ...deadField, onInput: onText(setDeadText) }),
-          ),
-          dead > 0 && h(sure, retryAll),
-        ),
-      h(jobsView, { queue, state, send, key: `${state} ${deadText}` }),
-      h("footer", { key: `${state === "dead"} ${deadText}` }, emptying(queue, state)),
-    ),
+    h(jobsCard, { queue, dead: counts?.dead ?? 0, deadText, setDeadText, send }),
     h(newJob, { name }),
+  );
+}
+
+interface JobsCardProps {
+  readonly queue: Queue;
+  readonly dead: number;
+  readonly deadText: string;
+  readonly setDeadText: (text: string) => void;
+  readonly send: Writer<never>["send"];
+}
+
+function jobsCard({ queue, dead, deadText, setDeadText, send }: JobsCardProps): ComponentChild {
+  const [state, setState] = useState<JobState>("waiting");
+  const [idText, setIdText] = useState("");
+  const id = idText.trim();
+  const name = shown(queue.name);
+  const tabs = STATES.map(([each, title]) => {
+    const onClick = (): void => {
+      setState(each);
+      setIdText("");
+    };
+    return h(
+      "button",
+      { type: "button", "aria-pressed": each === state && id === "", onClick },
+      title,
+    );
+  });
+  const retrying = { text: "Retry all", name, act: () => send(() => retryAll(queue, dead)) };
+  const deadField = { class: "mono", value: deadText, placeholder: `${name}:dead` };
+  const idField = { type: "search", value: idText, placeholder: "Job id", "aria-label": "Job id" };
+  const list = [
+    h(jobsView, { queue, state, send, key: `${state} ${deadText}` }),
+    h("footer", { key: `${state === "dead"} ${deadText}` }, emptying(queue, state)),
+  ];
+  return h(
+    "section",
+    { class: "card", "aria-label": "Jobs" },
+    h(
+      "header",
+      {},
+      h("h2", {}, "Jobs"),
+      h("input", { ...idField, onInput: onText(setIdText) }),
+      h("div", { class: "filters" }, tabs),
+    ),
+    (state === "dead" || id !== "") &&
+      h(
+        "div",
+        { class: "choice" },
+        h(
+          "label",
+          {},
+          "Dead-letter queue ",
+          h("input", { ...deadField, onInput: onText(setDeadText) }),
+        ),
+        dead > 0 && id === "" && h(sure, retrying),
+      ),
+    id === "" ? list : h(foundJob, { queue, id, send, key: `${id} ${deadText}` }),
   );
 }
 
@@ -103,18 +130,24 @@ function emptying({ name, deadLetter }: Queue, state: JobState): ComponentChild 
   });
 }
 
-const useJobDraft = draftsOf<{ readonly body: string; readonly type: string }>(
-  ({ body }) => body !== "",
-);
+const useJobDraft = draftsOf<NewJob>(({ body }) => body !== "");
+const BLANK: NewJob = { body: "", type: "JSON", group: "" };
 
 function newJob({ name }: { readonly name: ByteString }): ComponentChild {
-  const [{ body, type } = { body: "", type: "JSON" }, setDraft] = useJobDraft(name);
-  const writer = useWrite();
-  const setBody = (text: string): void => setDraft(() => ({ body: text, type }));
-  const setType = (chosen: string): void => setDraft(() => ({ body, type: chosen }));
+  const [job = BLANK, setDraft] = useJobDraft(name);
+  const { body, type, group } = job;
+  const writer = useWrite({ "The parameter group": "Group" });
+  const edit = (part: Partial<NewJob>): void => setDraft((now = BLANK) => ({ ...now, ...part }));
+  const setBody = (text: string): void => edit({ body: text });
+  const setType = (chosen: string): void => edit({ type: chosen === "JSON" ? "JSON" : "Text" });
+  const groupField = {
+    class: "mono",
+    value: group,
+    onInput: onText((text) => edit({ group: text })),
+  };
   // The user may be typing the next job by the time of the answer.
   const added = (): void => setDraft((now) => (now?.body === body ? { ...now, body: "" } : now));
-  const add = (): void => writer.send((once) => addJob(once, name, body, type === "JSON"), added);
+  const add = (): void => writer.send((once) => addJob(once, name, job), added);
   const isSending = writer.at === "sending";
   const types = ["JSON", "Text"].map((each) => h("option", { selected: each === type }, each));
   const button = { type: "button", class: "main", disabled: isSending || body === "" } as const;
@@ -128,6 +161,7 @@ function newJob({ name }: { readonly name: ByteString }): ComponentChild {
       "footer",
       {},
       h("select", { "aria-label": "Type", onInput: onText(setType) }, types),
+      h("label", {}, "Group ", h("input", { ...groupField, placeholder: "None" })),
       h("button", { ...button, onClick: add }, "Add job"),
     ),
   );

@@ -1,9 +1,10 @@
 /** Reads quotas, and changes one if it is still at the revision that the user saw. */
-import type { QuotaInfo, QuotaLimits } from "../../../clients/contract.ts";
-import { call, conditionOn, isRefused, type Refused, refusalIn } from "../api.ts";
+import type { QuotaInfo, QuotaLimits, QuotaPreview } from "../../../clients/contract.ts";
+import { call, conditionOn, isRefused, jsonOf, type Refused, refusalIn } from "../api.ts";
 import { type ByteString, escaped, keyOf } from "../bytes.ts";
-import { grouped } from "../words.ts";
-import type { Change } from "../writing.ts";
+import type { Harm } from "../outcome.ts";
+import { counted, grouped } from "../words.ts";
+import type { Change, Outcome } from "../writing.ts";
 
 export const LIMITS = [
   ["bytesMax", "Max bytes"],
@@ -30,8 +31,8 @@ export async function readQuotas(): Promise<readonly QuotaInfo[] | Refused> {
   return answer.kind === "refused" ? answer : (await answer.response.json()).quotas;
 }
 
-export function placeOf({ db = 0, prefix }: QuotaInfo): Place {
-  return { db, prefix: keyOf({ key: prefix }) };
+export function placeOf({ db = 0, prefix, prefixBase64 }: QuotaInfo): Place {
+  return { db, prefix: prefixBase64 === undefined ? keyOf({ key: prefix }) : atob(prefixBase64) };
 }
 
 export function pathOf({ db, prefix }: Place): string {
@@ -46,6 +47,7 @@ export function quotaChange(
 ): Change<QuotaState> {
   return {
     ...guarded(place, seen, (state) => JSON.stringify(limitsOver(state))),
+    harm: (state) => evictionBy(place, state, limitsOver(state)),
     isDone: (present) => present !== undefined && textOf(present) === textOf(limitsOver(present)),
     explain: (present) => {
       const limits = limitsOver(present);
@@ -61,6 +63,24 @@ export function quotaChange(
         : { ...texts, text: CHANGED, insist: `Apply my changes${evicts}` };
     },
   };
+}
+
+async function evictionBy(
+  place: Place,
+  state: QuotaState,
+  limits: QuotaLimits,
+): Promise<Harm | Outcome> {
+  if (limits.evict === undefined) return undefined;
+  const headers = conditionOn(state?.revision ?? 0);
+  const options = { method: "PUT", headers, body: JSON.stringify(limits) } as const;
+  const preview = await jsonOf<QuotaPreview>(call(`${pathOf(place)}&dryRun=true`, options));
+  if (isRefused(preview)) return { ...preview, outcome: "not_applied" };
+  const { evictedKeys: amount, keys = 0, isEstimate } = preview;
+  const about = isEstimate ? "about " : "";
+  const text = `These limits evict ${about}${grouped(amount)} of ${counted(keys, "key")} at once.`;
+  return amount === 0
+    ? undefined
+    : { amount, text, accept: `Evict ${about}${counted(amount, "key")}` };
 }
 
 export function quotaRemoval(seen: QuotaInfo): Change<QuotaState> {

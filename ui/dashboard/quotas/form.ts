@@ -4,7 +4,7 @@
  */
 import { type ComponentChild, h } from "preact";
 import type { QuotaLimits } from "../../../clients/contract.ts";
-import { typed as bytesTyped, shownText } from "../bytes.ts";
+import { typed as bytesTyped, shown } from "../bytes.ts";
 import { onText } from "../controls.ts";
 import { draftsOf } from "../drafts.ts";
 import { useWrite } from "../writing.ts";
@@ -21,7 +21,8 @@ interface Draft {
 
 const BLANK: Draft = { seen: undefined, typed: {} };
 const EVICTS =
-  "Keys beyond the limits are deleted at once. An empty prefix stands for the whole database.";
+  "Keys beyond the limits are deleted; you see their number first. An empty prefix stands for the whole database.";
+const LABELS = { ...Object.fromEntries(LIMITS), db: "Database" };
 
 export function isTyped({ typed }: Draft): boolean {
   return Object.keys(typed).length > 0;
@@ -31,9 +32,9 @@ export const useQuotaDraft = draftsOf(isTyped);
 
 export function quotaForm(): ComponentChild {
   const [draft = BLANK, setDraft, latest] = useQuotaDraft();
-  const writer = useWrite<QuotaState>();
+  const writer = useWrite<QuotaState>(LABELS);
   const { form, seen, typed } = draft;
-  const { prefix = shownText(seen?.prefix ?? ""), db = `${seen?.db ?? 0}` } = typed;
+  const { prefix = seen ? shown(placeOf(seen).prefix) : "", db = `${seen?.db ?? 0}` } = typed;
   const place = seen ? placeOf(seen) : { db: Number(db), prefix: bytesTyped(prefix) };
   const close = (): void => setDraft((now) => (now?.form === form ? undefined : now));
   // A new quota takes nothing from the quota that it replaces.
@@ -56,7 +57,7 @@ export function quotaForm(): ComponentChild {
   const onInput = (name: FieldName) =>
     onText((text) => {
       setDraft((now = BLANK) => ({ ...now, typed: { ...now.typed, [name]: text } }));
-      if (name === "prefix" || name === "db") writer.reset();
+      if (name === "prefix" || name === "db" || writer.at === "asking") writer.reset();
     });
   const disabled = writer.at === "sending";
   const field = (name: FieldName, title: string, value: string, attributes: object) =>

@@ -2,7 +2,7 @@
 import { type ComponentChild, h } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
 import type { ClusterResponse, QuotaInfo } from "../../../clients/contract.ts";
-import { shownText } from "../bytes.ts";
+import { shown } from "../bytes.ts";
 import type { World } from "../model.ts";
 import { failedRead } from "../outcome.ts";
 import { useLive } from "../reading.ts";
@@ -74,8 +74,8 @@ function draftQuestion(wanted: QuotaInfo, keep: () => void, discard: () => void)
   );
 }
 
-function nameOf({ prefix }: QuotaInfo): string {
-  return prefix === "" ? "(all keys)" : shownText(prefix);
+function nameOf(quota: QuotaInfo): string {
+  return shown(placeOf(quota).prefix) || "(all keys)";
 }
 
 function card(title: string, ...content: ComponentChild[]): ComponentChild {

@@ -1,6 +1,7 @@
 /**
  * Says how many keys a quota would evict at once. The keys are read in short steps, so the figures
- * may mix several revisions. The rules are those of `isProtected` in kv/3-execution/system/usage.ts.
+ * may mix several revisions. The rules are those of `isProtected` in
+ * kv/3-execution/system/usage.ts.
  */
 import type { QuotaLimits, QuotaPreview } from "../../../../clients/contract.ts";
 import {

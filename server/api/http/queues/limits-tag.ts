@@ -1,6 +1,6 @@
 /**
- * The ETag of the limits of a queue or a group. Limits have no revision, so the tag spells them out,
- * and the node that gets it back needs no read to know what the writer saw.
+ * The ETag of the limits of a queue or a group. Limits have no revision, so the tag spells them
+ * out, and the node that gets it back needs no read to know what the writer saw.
  */
 import * as z from "zod";
 import type { AllLimits, JobLimits } from "../../../kv/index.ts";
