@@ -128,7 +128,8 @@ export function hasToken(): boolean {
 export function outcomeText({ outcome, message }: Refused): string {
   if (outcome === "unknown") return `${message} It is not known whether it was written.`;
   if (outcome === "partly_applied") return `${message} Only a part was done.`;
-  return outcome === "applied" ? `${message} It was written.` : `${message} Nothing was written.`;
+  if (outcome === "applied") return `${message} It was written.`;
+  return `${message.replace(/ Nothing changed\.$/u, "")} Nothing was written.`;
 }
 
 async function refusalOf(response: Response, method: string): Promise<Refused> {

@@ -1,5 +1,8 @@
 /** Controls that several views share. */
 import { type ComponentChild, h } from "preact";
+import { shownDatabase } from "./route.ts";
+
+const DATABASES = 16;
 
 /** Returns a listener that passes on the value of its field. */
 export function onText(use: (text: string) => void): (event: Event) => void {
@@ -21,4 +24,15 @@ export function pager(
     button("First page", undefined, after === undefined),
     button("Next page", next, next === undefined),
   );
+}
+
+/** `hashOf` returns the address of the view for a database. */
+export function databaseChoice(hashOf: (db: number) => string): ComponentChild {
+  const onInput = onText((db) => {
+    location.hash = hashOf(Number(db));
+  });
+  const options = Array.from({ length: DATABASES }, (_, db) =>
+    h("option", { value: db, selected: db === shownDatabase() }, `Database ${db}`),
+  );
+  return h("select", { "aria-label": "Database", onInput }, options);
 }

@@ -12,6 +12,7 @@ import { backupView } from "./backup.ts";
 import { clientsView } from "./clients.ts";
 import { nowMs } from "./clock.ts";
 import { timeline } from "./events.ts";
+import { indexesView } from "./indexes/view.ts";
 import { keysView } from "./keys/view.ts";
 import { Live, NOTHING } from "./live.ts";
 import { locksView } from "./locks.ts";
@@ -21,7 +22,15 @@ import { otherNodes, overview } from "./overview.ts";
 import { queueView } from "./queues/queue-view.ts";
 import { queuesView } from "./queues/view.ts";
 import { quotasView } from "./quotas/view.ts";
-import { keysHash, queuesHash, type Route, routeOf, shownDatabase, watchHash } from "./route.ts";
+import {
+  indexesHash,
+  keysHash,
+  queuesHash,
+  type Route,
+  routeOf,
+  shownDatabase,
+  watchHash,
+} from "./route.ts";
 import { plainKey } from "./shortcut.ts";
 import { signIn } from "./sign-in.ts";
 import { isLed, type Verdict, verdictOf } from "./verdict.ts";
@@ -30,6 +39,7 @@ import { watchView } from "./watch.ts";
 const VIEWS = [
   ["overview", "Overview", "#/", "o"],
   ["keys", "Keys", keysHash("", undefined, 0), "k"],
+  ["indexes", "Indexes", indexesHash("", 0), "i"],
   ["queues", "Queues", queuesHash("", 0), "j"],
   ["watch", "Watch", watchHash("", 0), "w"],
   ["locks", "Leases and locks", "#/locks", "l"],
@@ -198,6 +208,8 @@ function viewOf(route: Route, world: World, verdict: Verdict, look: () => void):
   switch (route.view) {
     case "keys":
       return h(keysView, { search: route.search, target: route.key, key: shownDatabase() });
+    case "indexes":
+      return h(indexesView, { name: route.name, key: shownDatabase() });
     case "queues":
       return route.name === ""
         ? h(queuesView, { key: shownDatabase() })

@@ -17,7 +17,7 @@ export type Route =
         | "backup";
     }
   | { readonly view: "keys"; readonly search: Search; readonly key: ByteString | undefined }
-  | { readonly view: "queues"; readonly name: ByteString }
+  | { readonly view: "queues" | "indexes"; readonly name: ByteString }
   | { readonly view: "watch"; readonly search: Search };
 
 export function routeOf(hash: string): Route {
@@ -28,6 +28,7 @@ export function routeOf(hash: string): Route {
     case "keys":
       return { view, search, key: second === undefined ? undefined : unescaped(second) };
     case "queues":
+    case "indexes":
       return { view, name: unescaped(first) ?? "" };
     case "watch":
       return { view, search };
@@ -47,7 +48,7 @@ export function routeOf(hash: string): Route {
 export function shownDatabase(): number {
   // Tests of this file run without a page.
   const hash = String(Reflect.get(globalThis, "location")?.hash);
-  return Number(/^#\/(?:keys|queues|watch)@(\d+)/u.exec(hash)?.[1] ?? 0);
+  return Number(/^#\/(?:keys|queues|indexes|watch)@(\d+)/u.exec(hash)?.[1] ?? 0);
 }
 
 /** Adds the shown database to a path with a query. */
@@ -61,17 +62,26 @@ export function keysHash(
   key?: ByteString,
   db = shownDatabase(),
 ): string {
-  const path = `#/keys${db === 0 ? "" : `@${db}`}/${searchPath(listed)}`;
+  const path = `${viewHash("keys", db)}${searchPath(listed)}`;
   return key === undefined ? path : `${path}/${escaped(key)}`;
 }
 
 /** The address of a queue, or of all queues for the empty name. */
 export function queuesHash(name: ByteString, db = shownDatabase()): string {
-  return `#/queues${db === 0 ? "" : `@${db}`}/${escaped(name)}`;
+  return viewHash("queues", db) + escaped(name);
+}
+
+/** The address of the indexes, with the search in one of them unless the name is empty. */
+export function indexesHash(name: ByteString, db = shownDatabase()): string {
+  return viewHash("indexes", db) + escaped(name);
 }
 
 export function watchHash(watched: ByteString | Search, db = shownDatabase()): string {
-  return `#/watch${db === 0 ? "" : `@${db}`}/${searchPath(watched)}`;
+  return viewHash("watch", db) + searchPath(watched);
+}
+
+function viewHash(view: Route["view"], db: number): string {
+  return `#/${view}${db === 0 ? "" : `@${db}`}/`;
 }
 
 function searchPath(search: ByteString | Search): string {

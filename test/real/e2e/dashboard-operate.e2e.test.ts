@@ -224,7 +224,7 @@ async function showsExactly(page: Page): Promise<void> {
   });
   await page.setViewportSize(PHONE);
   const tabs = await page.getByRole("navigation", { name: "Views" }).getByRole("link").all();
-  assert.equal(tabs.length, 10);
+  assert.equal(tabs.length, 11);
   for (const tab of tabs) {
     const { x, width } = (await tab.boundingBox()) ?? assert.fail();
     assert.ok(x + width <= PHONE.width, await tab.innerText());

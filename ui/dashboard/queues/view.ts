@@ -3,14 +3,12 @@ import { type ComponentChild, h } from "preact";
 import { useState } from "preact/hooks";
 import type { QueueListPage } from "../../../clients/contract.ts";
 import { type ByteString, keyOf, shown, typed } from "../bytes.ts";
-import { onText, pager } from "../controls.ts";
+import { databaseChoice, onText, pager } from "../controls.ts";
 import { failedRead } from "../outcome.ts";
 import { useLive } from "../reading.ts";
-import { queuesHash, shownDatabase } from "../route.ts";
+import { queuesHash } from "../route.ts";
 import { readQueues } from "./calls.ts";
 import { countsView } from "./counts.ts";
-
-const DATABASES = 16;
 
 export function queuesView(): ComponentChild {
   const [text, setText] = useState("");
@@ -25,21 +23,16 @@ export function queuesView(): ComponentChild {
   return h(
     "div",
     { class: "view" },
-    h("header", { class: "heading" }, h("h1", {}, "Queues"), databaseChoice()),
+    h(
+      "header",
+      { class: "heading" },
+      h("h1", {}, "Queues"),
+      databaseChoice((db) => queuesHash("", db)),
+    ),
     h("div", { class: "jump" }, h("input", { ...field, onInput })),
     failedRead(refused),
     page && listOf(page, prefix, after, setAfter),
   );
-}
-
-function databaseChoice(): ComponentChild {
-  const onInput = onText((db) => {
-    location.hash = queuesHash("", Number(db));
-  });
-  const options = Array.from({ length: DATABASES }, (_, db) =>
-    h("option", { value: db, selected: db === shownDatabase() }, `Database ${db}`),
-  );
-  return h("select", { "aria-label": "Database", onInput }, options);
 }
 
 function listOf(
