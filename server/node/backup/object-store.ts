@@ -14,7 +14,7 @@ export function isObjectAddress(address: string): boolean {
   if (address.startsWith(SCHEME)) return true;
   if (!hasScheme(address)) return false;
   const advice =
-    "write s3://BUCKET/… for S3 or a compatible service, or begin a local path with ./";
+    "write s3://BUCKET/… for S3 or a compatible service, or begin a local path with / or ./";
   throw new Error(`${address} has an unknown scheme; ${advice}`);
 }
 

@@ -4,9 +4,9 @@
  */
 import { type Archive, ArchiveParser } from "../../kv/5-machine/snapshot/archive.ts";
 
-/** One letter before a colon is a drive of Windows. */
+/** Also true for the address of scp, and an unexpanded `~`. One letter is a drive of Windows. */
 export function hasScheme(address: string): boolean {
-  return /^(?:s3:|[a-z][a-z\d+.-]+:(?:[/\\]|$))/iu.test(address);
+  return /^(?:s3:|~\/|[\w.-]+@[\w.-]+:|[a-z][a-z\d+.-]+:(?:[/\\]|$))/iu.test(address);
 }
 
 /** A backup that is being written. */

@@ -5,7 +5,18 @@ import { placeAt } from "./source.ts";
 
 test("an address with an unknown scheme is not taken for a local path", async () => {
   const refusal = /s3:\/\/BUCKET.*\.\//u;
-  for (const scheme of ["gs://", "S3://", "s3:/", "s3:", "https://", "file:///", "s3a://"]) {
+  for (const scheme of [
+    "gs://",
+    "S3://",
+    "s3:/",
+    "s3:",
+    "https://",
+    "file:///",
+    "s3a://",
+    "ops@host:",
+    "ops@host:/",
+    "~/",
+  ]) {
     const address = `${scheme}bucket/y`;
     assert.throws(() => backupFiles.directory(address), refusal);
     assert.throws(() => backupFiles.file(address), refusal);
@@ -15,6 +26,14 @@ test("an address with an unknown scheme is not taken for a local path", async ()
 });
 
 test("a local path may have a colon, and so may the addresses of its backups", () => {
-  for (const path of ["C:\\backups", "C:/backups", "c://backups", "./gs:/x", "at-12:30/x"])
+  for (const path of [
+    "C:\\backups",
+    "C:/backups",
+    "c://backups",
+    "./gs:/x",
+    "at-12:30/x",
+    "./~/x",
+    "a@b/c",
+  ])
     assert.doesNotThrow(() => backupFiles.file(placeAt(path).addressOf("a.backup")), path);
 });
