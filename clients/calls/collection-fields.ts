@@ -23,6 +23,8 @@ interface Missing {
 export interface ItemUpdate {
   /** The old value before its schema has run. */
   readonly stored: unknown;
+  /** The result of the update's function, before its schema has run. */
+  readonly input: unknown;
   /** Returns a fresh copy of the new value, as it would be stored. */
   readonly next: () => unknown;
   /** Runs the schema. A string says why the schema refuses the value. */
@@ -48,6 +50,7 @@ export async function withUnknownFields(update: ItemUpdate): Promise<object | un
     tried.add(place);
     if (!(await isIgnored(field, next, update))) continue;
     if (path.length > 0) refuseLoss(field);
+    refuseIgnoredChange(field, update.input);
     kept.push(field);
   }
   for (const field of kept) insert(field);
@@ -153,6 +156,15 @@ export function isRecord(value: unknown): value is Fields {
 function insert({ holder, name, value }: Missing): void {
   const field = { value, enumerable: true, writable: true, configurable: true };
   Object.defineProperty(holder, name, field);
+}
+
+/** The schema would strip the new value of such a field, and the stored one would stay. */
+function refuseIgnoredChange({ name, value }: Missing, input: unknown): void {
+  if (!isRecord(input) || !Object.hasOwn(input, name)) return;
+  if (differenceOf(value, input[name]) === undefined) return;
+  throw new InvalidArgumentError(
+    `the update cannot change the stored field ${name}; add it to the schema, or drop it with put`,
+  );
 }
 
 function refuseLoss({ path, name }: Missing): never {

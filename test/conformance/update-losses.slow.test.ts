@@ -85,6 +85,8 @@ test("An update refuses the result of a change in place, which is not the new va
     (cart) => cart.list.splice(0, 1),
     (cart) => cart.n++,
     (cart) => delete Object(cart).n,
+    (cart) => cart.n > 0 && { ...cart, n: cart.n - 1 },
+    (cart) => delete cart.owner,
     (cart) => (cart.owner = "ann"),
     (cart) => (cart.owner = null),
     async (cart) => Object.assign(cart.home, { city: "Rome" }),
@@ -110,6 +112,17 @@ test("An update refuses the result of a change in place, which is not the new va
     await run(kv, (list) => Object(list).push(3) && Object(list).slice(-2));
     assert.equal(await storedText(kv), "[2,3]");
   }
+});
+
+test("An update that sets a stored field outside its schema is refused", async () => {
+  const kv = openKv(":memory:");
+  await kv.putJson("c/k", { name: "ann", admin: true });
+  const items = kv.collection("c", z.object({ name: z.string() }));
+  const setting = (admin: unknown) => items.update("k", () => Object({ name: "bob", admin }));
+  for (const admin of [false, undefined])
+    await assert.rejects(setting(admin), { ...INVALID, message: /admin; add it to the schema/u });
+  await setting(true);
+  assert.equal(await storedText(kv), '{"name":"bob","admin":true}');
 });
 
 test("An update of an absent key refuses a function that has no return", async () => {
