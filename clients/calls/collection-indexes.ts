@@ -129,7 +129,7 @@ export class CollectionIndexes {
 
   #query(name: string, index: unknown, equal: unknown): Query {
     const { name: inCluster, ...definition } = this.#indexOf(index);
-    return { name, index: inCluster, equal, definition, needs: this.needs, isList: true };
+    return { name, index: inCluster, equal, definition, isList: true };
   }
 
   #indexOf(name: unknown): NamedIndex {
@@ -145,5 +145,14 @@ export class CollectionIndexes {
 function confirmedMs(wanted: readonly NamedIndex[], all: readonly IndexInfo[]): number {
   const fault = wanted.map((index) => faultOf(index, all)).find(Boolean);
   if (fault !== undefined) throw fault;
+  // Such an index would admit the duplicate of an item that its build has yet to visit.
+  const unsafe = buildingOf(
+    wanted.filter(({ unique }) => unique),
+    all,
+  )?.name;
+  if (unsafe !== undefined) {
+    const message = `the unique index ${unsafe} is still being built; await createIndexes() first`;
+    throw new RefusedError("INDEX_BUILDING", message, { outcome: "not_applied", index: unsafe });
+  }
   return buildingOf(wanted, all) === undefined ? Infinity : BUILDING_TRUSTED_MS;
 }

@@ -35,6 +35,8 @@ const POLL_MS_MAX = 500;
 
 const NOT_IN_FORCE: readonly string[] = ["NO_SUCH_INDEX", "INDEX_FAILED", "INDEX_CONFLICT"];
 
+const TO_REPAIR = "Until then, write through a collection without this index.";
+
 const listSchema = object({ indexes: listOf(indexInfoSchema) });
 const pageSchema = object({ items: listOf(recordSchema), cursor: optional(text) });
 
@@ -98,7 +100,7 @@ export function faultOf(wanted: NamedIndex, all: readonly IndexInfo[]): RefusedE
   }
   if (found.state !== "failed") return undefined;
   const why = found.failure?.message ?? "With an admin's token, createIndexes() says why.";
-  return fault("INDEX_FAILED", `is not in force. ${why}`);
+  return fault("INDEX_FAILED", `is not in force. ${why} ${TO_REPAIR}`);
 }
 
 /** Only what is missing or failed is declared, so that the usual call needs no admin. */
@@ -177,7 +179,7 @@ export async function dropIndex(
   }
 }
 
-export interface Query extends Pick<Read, "name" | "needs" | "isList"> {
+export interface Query extends Pick<Read, "name" | "isList"> {
   readonly index: string;
   readonly equal: unknown;
   /** The name may have got another definition since the client has verified it. */

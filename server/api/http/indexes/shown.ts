@@ -44,8 +44,8 @@ export function findIndex(
 export function noSuchIndex(name: ByteString): PlainResponse {
   const index = textOf(nameOf(name));
   const message =
-    `There is no index ${JSON.stringify(index)} on keys that the caller may use. An admin declares ` +
-    "it with createIndexes() of the collection, raft-kv index create, or PUT /v1/indexes/{name}.";
+    `There is no index ${JSON.stringify(index)} on keys that the caller may use. An admin can ` +
+    "call createIndexes() of the collection, run raft-kv index create, or PUT /v1/indexes/{name}.";
   return errorResponse("NO_SUCH_INDEX", message, { index });
 }
 

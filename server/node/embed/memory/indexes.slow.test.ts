@@ -319,14 +319,17 @@ test("a query waits for a build, within its timeout", async () => {
   await kv.close();
 });
 
-test("a client that has written during a build learns that it has failed", async () => {
+test("only a unique index refuses writes during its build, and a writer learns of a failure", async () => {
   const { kv: store } = await indexed();
   let state = "building";
   let nowMs = 0;
   const fetch: Fetch = (url, { method, headers, body }) =>
     rewritten(store.fetch(url, { method, headers, body }), '"ready"', `"${state}"`);
   const clock = { now: () => nowMs, after: () => () => {}, isManual: true };
-  const users = usersOf(new KvClient({ endpoints: "memory:8001", fetch, clock, batch: false }));
+  const kv = new KvClient({ endpoints: "memory:8001", fetch, clock, batch: false });
+  // A unique index does not know the items that its build has yet to visit.
+  await assert.rejects(usersOf(kv).put("ann", ANN), { code: "INDEX_BUILDING", index: "byMail" });
+  const users = kv.collection("users", user, { indexes: { byTeam: indexes.byTeam } });
   await users.put("ann", ANN);
   state = "failed";
   nowMs += 1_000;
