@@ -1,7 +1,7 @@
 /**
  * Lets a press hit what the user aimed at, in all views, although they follow the cluster.
  *
- * - The control under the pointer, or else the field in which the user types, keeps its place on
+ * - The field in which the user types, or else the control under the pointer, keeps its place on
  *   the screen while the page is drawn again. The rest of the page moves around it.
  * - If that control goes away without the user's doing, the next click at its place does nothing.
  * - A finger cannot be seen before it lands, so a tap on a button that has just moved does nothing.
@@ -26,11 +26,17 @@ interface Point {
   readonly y: number;
 }
 
-/** Undefined unless the user has brought the pointer to what is under it. */
+/** Where the pointer was when its control went away, and the button that has taken that place. */
+interface Loss extends Point {
+  readonly successor: Element | undefined;
+}
+
+/** Undefined unless the user has brought the pointer to what is under it, or that is a button. */
 let pointer: Point | undefined;
-/** Where the pointer was when its control went away. */
-let lostAt: Point | undefined;
+let loss: Loss | undefined;
 let pressed: Element | undefined;
+/** When the user last pressed a key, unless the pointer has moved since. */
+let keyMs: number | undefined;
 /** The room above the view, for a control that no scrolling can keep in its place. */
 let slackPx = 0;
 const movedMs = new WeakMap<Element, number>();
@@ -39,11 +45,14 @@ export function keepAim(): void {
   options.debounceRendering = (draw) => queueMicrotask(() => drawAroundAim(draw));
   const forget = (): void => {
     pointer = undefined;
-    lostAt = undefined;
+    loss = undefined;
+  };
+  const noteKey = (): void => {
+    keyMs = nowMs();
   };
   for (const name of ["pointermove", "pointerdown"] as const) addEventListener(name, aim, true);
   document.documentElement.addEventListener("pointerleave", forget);
-  addEventListener("keydown", forget, true);
+  addEventListener("keydown", noteKey, true);
   addEventListener("hashchange", forget);
   for (const name of ["hashchange", "wheel", "touchmove"]) addEventListener(name, dropSlack);
   addEventListener("click", judgeClick, true);
@@ -54,17 +63,23 @@ export function keepAim(): void {
   );
 }
 
+export function isAimedAt(selector: string): boolean {
+  return pointedControl()?.matches(selector) === true;
+}
+
 function aim({ clientX: x, clientY: y }: PointerEvent): void {
   pointer = { x, y };
-  if (lostAt && Math.hypot(x - lostAt.x, y - lostAt.y) > TREMOR_PX) lostAt = undefined;
+  keyMs = undefined;
+  if (loss === undefined || Math.hypot(x - loss.x, y - loss.y) <= TREMOR_PX) return;
+  if (loss.successor === undefined || loss.successor !== pointedControl()) loss = undefined;
 }
 
 function judgeClick(event: MouseEvent): void {
   pressed = controlOf(event.target);
   const hasMoved = nowMs() - ((pressed && movedMs.get(pressed)) ?? -Infinity) < REACTION_MS;
   // A click from the keyboard has no count.
-  const isMiss = event.detail > 0 && (lostAt !== undefined || hasMoved);
-  lostAt = undefined;
+  const isMiss = event.detail > 0 && (loss !== undefined || hasMoved);
+  loss = undefined;
   if (event.detail > 1 && ignore(event, PRESSED_ONCE)) return;
   if (!isMiss || !ignore(event, CONTROLS)) return;
   pressed = undefined;
@@ -85,9 +100,8 @@ function drawAroundAim(draw: () => void): void {
   const aimed = pointedControl();
   const parent = aimed?.parentElement;
   // A button such as "Pause" makes way for its opposite, whose place its parent then keeps.
-  const anchors = (aimed ? [aimed, parent] : [typedField()]).flatMap((anchor) =>
-    anchor ? [anchor] : [],
-  );
+  const field = keyMs !== undefined || aimed === undefined ? typedField() : undefined;
+  const anchors = [field, aimed, parent].flatMap((anchor) => (anchor ? [anchor] : []));
   const anchorTops = topsOf(anchors);
   const touchable = matchMedia("(hover: none)").matches
     ? document.querySelectorAll("main button")
@@ -101,8 +115,10 @@ function drawAroundAim(draw: () => void): void {
   }
   const now = pointedControl();
   if (now === aimed) return;
-  if (aimed !== undefined && aimed !== pressed) lostAt = pointer;
-  if (now?.parentElement !== parent) pointer = undefined;
+  const successor = now instanceof HTMLButtonElement ? now : undefined;
+  const isUsersDoing = aimed === pressed || nowMs() - (keyMs ?? -Infinity) < REACTION_MS;
+  if (aimed !== undefined && !isUsersDoing) loss = pointer && { ...pointer, successor };
+  if (now?.parentElement !== parent && successor === undefined) pointer = undefined;
 }
 
 function putBack(control: Element, top: number): void {

@@ -18,12 +18,18 @@ interface MassDeletionProps {
   /** Returns a sentence about what would be deleted. */
   readonly count: () => Promise<string | Refused>;
   readonly remove: (tell: (deleted: number) => void) => Promise<Outcome>;
+  /** For a parent that must stay while the form is open. */
+  readonly onToggle?: (isOpen: boolean) => void;
 }
 
 export function massDeletion(props: MassDeletionProps): ComponentChild {
   const [isOpen, setOpen] = useState(false);
-  if (isOpen) return h(confirmation, { ...props, close: () => setOpen(false) });
-  return h("button", { type: "button", class: "danger", onClick: () => setOpen(true) }, props.text);
+  const toggle = (): void => {
+    setOpen(!isOpen);
+    props.onToggle?.(!isOpen);
+  };
+  if (isOpen) return h(confirmation, { ...props, close: toggle });
+  return h("button", { type: "button", class: "danger", onClick: toggle }, props.text);
 }
 
 function confirmation(props: MassDeletionProps & { readonly close: () => void }): ComponentChild {

@@ -7,7 +7,8 @@ import { type ComponentChild, h } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { ChangeMessage } from "../../clients/contract.ts";
 import { EventParser, type EventText } from "../../clients/encoding/server-events.ts";
-import { call, parseExactly } from "./api.ts";
+import { isAimedAt } from "./aim.ts";
+import { call, parseExactly, signals, UNAUTHENTICATED } from "./api.ts";
 import { type ByteString, escaped, keyOf, shown, shownText } from "./bytes.ts";
 import { after, every } from "./clock.ts";
 import { type Listed, readKeys } from "./keys/pages.ts";
@@ -24,6 +25,7 @@ const AGAIN_MS = 1_000;
 /** A node sends its first event at once. */
 const BEGINS_MS = 5_000;
 const SHOWN_CHARACTERS = 200;
+const KEY_LINKS = ".tail a";
 
 const GAP = "Changes are missing here: the node's history no longer has them.";
 
@@ -54,6 +56,10 @@ interface Tail {
 }
 
 let latest: Tail | undefined;
+// The next token may have no right to what this one has seen.
+signals.addEventListener(UNAUTHENTICATED, () => {
+  latest = undefined;
+});
 
 export function watchView({ search }: { readonly search: Search }): ComponentChild {
   const db = shownDatabase();
@@ -97,8 +103,8 @@ function watching({ search }: { readonly search: Search }): ComponentChild {
       h(
         "span",
         {},
-        isPaused
-          ? `Paused. ${counted(arrived, "change")} ${arrived === 1 ? "has" : "have"} come since.`
+        isPaused || (arrived > 0 && isAimedAt(KEY_LINKS))
+          ? `Paused${isPaused ? "" : " while you point at a key"}. ${counted(arrived, "change")} ${arrived === 1 ? "has" : "have"} come since.`
           : state,
       ),
     ),
@@ -167,7 +173,8 @@ function useTail(search: Search): readonly [Readonly<Tail>, () => void] {
   useEffect(() => {
     const stop = every(DRAW_MS, () => {
       if (tail.undrawn.length === 0) return;
-      if (!tail.isPaused) listUndrawn(tail);
+      // To keep a link under the pointer, the page would scroll away from the newest changes.
+      if (!tail.isPaused && !isAimedAt(KEY_LINKS)) listUndrawn(tail);
       draw();
     });
     const say = (state: string): void => {

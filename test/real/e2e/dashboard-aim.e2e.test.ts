@@ -80,6 +80,79 @@ async function sparesNeighbour(page: Page): Promise<void> {
   await button(page, "Resume: c").waitFor();
 }
 
+async function aimsDespiteKey(page: Page): Promise<void> {
+  const { queue, finish } = await openGroups(page, "shifted");
+  await page.mouse.move(...(await centreOf(button(page, "Pause: c"))));
+  await page.keyboard.press("Shift");
+  await finish("a");
+  await group(page, "a").waitFor({ state: "detached" });
+  await clickInPlace(page);
+  await button(page, /^Resume: /u).waitFor();
+  assert.deepEqual(await pausedIn(queue), ["c"]);
+}
+
+async function aimsAtSuccessor(page: Page): Promise<void> {
+  const { queue, finish } = await openGroups(page, "second");
+  for (const each of "bc") await queue.pause({ group: each });
+  await finish("b");
+  await group(page, "b").getByText("0 claimed").waitFor();
+  await button(page, "Resume: c").waitFor();
+  await page.mouse.move(...(await centreOf(button(page, "Resume: b"))));
+  await clickInPlace(page);
+  await group(page, "b").waitFor({ state: "detached" });
+  await finish("a");
+  await group(page, "a").waitFor({ state: "detached" });
+  await clickInPlace(page);
+  await button(page, "Pause: c").or(button(page, "Resume: d")).waitFor();
+  assert.deepEqual(await pausedIn(queue), []);
+}
+
+async function sparesNeighbourOfDrift(page: Page): Promise<void> {
+  const { queue, finish } = await openGroups(page, "drifted");
+  const [x, y] = await centreOf(button(page, "Pause: b"));
+  await page.mouse.move(x, y);
+  await finish("b");
+  await group(page, "b").waitFor({ state: "detached" });
+  await page.mouse.move(x - 15, y);
+  await clickInPlace(page);
+  await page.getByText("your click did nothing").or(button(page, "Resume: c")).waitFor();
+  assert.deepEqual(await pausedIn(queue), []);
+}
+
+async function keepsCancelForm(page: Page): Promise<void> {
+  const { finish } = await openGroups(page, "cancelled");
+  await group(page, "b").getByRole("button", { name: "Cancel its jobs…" }).click();
+  await finish("b");
+  await group(page, "b").getByText("0 claimed").waitFor();
+  await group(page, "b").getByRole("button", { name: "Cancel", exact: true }).click();
+  await group(page, "b").waitFor({ state: "detached" });
+}
+
+async function holdsPointedWatch(page: Page): Promise<void> {
+  await open(page, "watch/held%2F");
+  await page.getByText("Watching.").waitFor();
+  await kv.put("held/first", "x");
+  await page.mouse.move(...(await centreOf(page.getByRole("link", { name: "held/first" }))));
+  for (let at = 0; at < 60; at += 1) await kv.put(`held/${at}`, "x");
+  await page.getByText("Paused while you point at a key. 60 changes").waitFor();
+  await page.mouse.move(1, 1);
+  const [, y] = await placeOf(page.getByRole("link", { name: "held/59" }));
+  assert.ok(y > 0 && y < 500, `the newest change is at ${y}`);
+}
+
+async function endsQuestionOfClaimedJob(page: Page): Promise<void> {
+  const queue = kv.queue("claimed");
+  const id = await queue.add(1);
+  await open(page, "queues/claimed");
+  await page.getByLabel("Job id").fill(id);
+  const jobs = page.getByRole("region", { name: "Jobs" });
+  await jobs.getByText("waiting", { exact: true }).waitFor();
+  await button(page, `Delete: ${id}`).click();
+  await queue.receive();
+  await jobs.getByText("claimed", { exact: true }).waitFor();
+  assert.equal(await button(page, `Yes, do it: ${id}`).count(), 0);
+}
+
 async function dropsLateTap(page: Page): Promise<void> {
   // The page's clock stands still, so the tap follows the move at once on any machine.
   await page.addInitScript("performance.now = () => globalThis.nowMs ?? 0");
@@ -194,6 +267,14 @@ describe("the dashboard", { skip }, () => {
   test("keeps a button under the pointer while rows go and come", () =>
     browse(resumesPointedGroup));
   test("drops a click at the place of a button that has gone", () => browse(sparesNeighbour));
+  test("keeps a button under the pointer after a key press", () => browse(aimsDespiteKey));
+  test("keeps the button that has followed a pressed one", () => browse(aimsAtSuccessor));
+  test("drops a click that has drifted within the button of the next row", () =>
+    browse(sparesNeighbourOfDrift));
+  test("keeps the form that cancels a group without jobs", () => browse(keepsCancelForm));
+  test("holds a watch while the pointer is on a key", () => browse(holdsPointedWatch));
+  test("ends the question about a job that a worker claims", () =>
+    browse(endsQuestionOfClaimedJob));
   test("drops a tap on a button that has just moved", () => browse(dropsLateTap, ON_PHONE));
   test("keeps a key under the pointer", () => browse(keepsPointedKey));
   test("keeps the form of a group without jobs, and opens one", () => browse(keepsLimitsForm));

@@ -178,7 +178,7 @@ test("A token is judged only by its own calls, and sees what it may", { skip }, 
   await everybodyReady(own);
   await browse(async (page) => {
     const roles = [{ prefix: "", may: ["read", "write"] }] as const;
-    const { token } = await admin.admin.createToken({ name: "writer", roles });
+    const { id, token } = await admin.admin.createToken({ name: "writer", roles });
     await page.goto(`${own.urlOf(1)}/#/locks`);
     await headline(page, /Who are you/u);
     const held = await new Promise<Route>(
@@ -198,6 +198,20 @@ test("A token is judged only by its own calls, and sees what it may", { skip }, 
     await alert(page, "writer is not an admin.");
     await page.getByRole("link", { name: "Timeline" }).click();
     await page.getByText("A dry run of an admin call was refused.").waitFor();
+
+    await page.getByRole("link", { name: "Watch" }).click();
+    await page.getByText("Watching.").waitFor();
+    await admin.put("secret/password", "hunter2");
+    await page.getByText("hunter2").waitFor();
+    const lesser = await admin.admin.createToken({
+      name: "public",
+      roles: [{ prefix: "public/", may: ["read"] }],
+    });
+    await admin.admin.revokeToken(id);
+    await page.getByLabel("Token").fill(lesser.token);
+    await button(page, "Sign in").click();
+    await page.getByText("may not read").first().waitFor();
+    assert.equal(await page.getByText("hunter2").count(), 0);
   });
 });
 

@@ -19,7 +19,8 @@ const NONE = "No group has jobs, limits or a pause. Type a name to limit or paus
 export function groupsView({ name }: { readonly name: ByteString }): ComponentChild {
   const [text, setText] = useState("");
   const [cursor, setCursor] = useState<string>();
-  const drafted = useDraftedGroups(name);
+  const [asked, setAsked] = useState<readonly ByteString[]>([]);
+  const drafted = [...useDraftedGroups(name), ...asked];
   const from = typed(text);
   const named = cursor === undefined && from !== "" ? [from] : [];
   const { data: page, refused } = useLive(
@@ -38,7 +39,13 @@ export function groupsView({ name }: { readonly name: ByteString }): ComponentCh
   ]);
   const items = [...groups]
     .sort(([one], [other]) => (one < other ? -1 : 1))
-    .map(([group, listed]) => groupItem(name, group, listed));
+    .map(([group, listed]) =>
+      groupItem(name, group, listed, {
+        isOpen: asked.includes(group),
+        onToggle: (isOpen) =>
+          setAsked((all) => (isOpen ? [...all, group] : all.filter((each) => each !== group))),
+      }),
+    );
   return h(
     "section",
     { class: "card", "aria-label": "Groups" },
@@ -80,12 +87,24 @@ async function readWith(
   return { groups, cursor: page.cursor };
 }
 
-function groupItem(name: ByteString, group: ByteString, listed: Figures): ComponentChild {
+/** The form that cancels the jobs of a group. */
+interface Question {
+  readonly isOpen: boolean;
+  readonly onToggle: (isOpen: boolean) => void;
+}
+
+function groupItem(
+  name: ByteString,
+  group: ByteString,
+  listed: Figures,
+  { isOpen, onToggle }: Question,
+): ComponentChild {
   const { waiting, delayed, claimed, paused, limits = {} } = listed;
   const jobs = `${grouped(waiting)} waiting, ${grouped(delayed)} delayed, ${grouped(claimed)} claimed`;
   const cancelling =
-    listed !== IDLE &&
+    (listed !== IDLE || isOpen) &&
     h(massDeletion, {
+      onToggle,
       text: "Cancel its jobs…",
       name: shown(group),
       count: async () => "This deletes all jobs of the group, also running ones.",

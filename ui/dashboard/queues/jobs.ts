@@ -88,7 +88,8 @@ function jobItem(
       { class: "filters" },
       isDead && button("Retry", () => retry(queue, id)),
       state === "delayed" && button("Run now", () => runNow(queue.name, id)),
-      h(sure, { text: "Delete", name: id, act: remove }),
+      // The key ends the question once the job is in another state.
+      h(sure, { key: state, text: "Delete", name: id, act: remove }),
     ),
   );
 }

@@ -77,7 +77,7 @@ async function evictionBy(
   if (isRefused(preview)) return { ...preview, outcome: "not_applied" };
   const { evictedKeys: amount, keys = 0, isEstimate } = preview;
   const about = isEstimate ? "about " : "";
-  const text = `These limits evict ${about}${grouped(amount)} of ${counted(keys, "key")} at once.`;
+  const text = `These limits evict ${about}${grouped(amount)} of ${counted(keys, "key")} at once, and up to a tenth more if keys are written until you accept.`;
   return amount === 0
     ? undefined
     : { amount, text, accept: `Evict ${about}${counted(amount, "key")}` };
