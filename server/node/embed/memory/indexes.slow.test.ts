@@ -136,8 +136,8 @@ test("without its indexes, a collection only reads by id and deletes", async () 
   );
   await assert.rejects(kv.txn().putItem(users, "cy", ANN).commit(), missing);
   await assert.rejects(users.getBy("byMail", "ann@x"), missing);
-  await assert.rejects(users.list("byTeam", []), missing);
-  await assert.rejects(users.count("byTeam", []), missing);
+  await assert.rejects(users.list("byTeam", []), { ...missing, index: "byTeam" });
+  await assert.rejects(users.count("byTeam", []), { ...missing, index: "byTeam" });
   assert.equal((await users.get("ann"))?.revision, 1);
   await users.delete("ann");
   await kv.txn().deleteItem(users, "bob").commit();
