@@ -180,6 +180,16 @@ test("A cancellation counts the jobs that its index finds later, whoever deletes
   assert.equal(queue.view().counts().waiting, 1_700);
 });
 
+test("A job that a Redis client has acknowledged is done, and cannot be cancelled", () => {
+  for (const queue of [queueWith(), queueWith(ORDERED)]) {
+    const ids = [queue.add(""), queue.add("")];
+    queue.claim();
+    queue.stream({ does: "acknowledge", group: "workers", ids: ids.slice(0, 1) });
+    const counts = ids.map((id) => queue.do({ does: "cancel", ids: [id] }).count);
+    assert.deepEqual(counts, [0, 1]);
+  }
+});
+
 test("A cancelled job keeps its slot until its worker gives it up, or until its deadline", () => {
   for (const limited of [() => queueWith(ORDERED), () => queueWith({}, { concurrency: 1 })]) {
     for (const end of ["acknowledge", "postpone", "by id", "deadline"] as const) {

@@ -44,7 +44,7 @@ export function changeLanes(queue: OpenQueue, change: Change, allowance: Allowan
   switch (change.does) {
     case "cancel": {
       const ids = change.ids.map((id) => queue.presentId(id));
-      return counted(ids.filter((id) => queue.findLive(id) && queue.cancel(id)).length);
+      return counted(ids.filter((id) => queue.hasJob(id) && queue.cancel(id)).length);
     }
     case "index":
       queue.openLanes().beginIndex();

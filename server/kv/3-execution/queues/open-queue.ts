@@ -190,6 +190,12 @@ export class OpenQueue {
     return entry === undefined || this.isCancelled(id, entry) ? undefined : entry;
   }
 
+  /** An entry that a Redis client has acknowledged stays in the stream, but its job is done. */
+  hasJob(id: EntryId): boolean {
+    if (this.findLive(id) === undefined) return false;
+    return !this.stream.hasExactQueues || this.view().statusOf(id) !== undefined;
+  }
+
   /** Deletes a job, which keeps its slot if it is running. Returns false without such a job. */
   cancel(id: EntryId): boolean {
     const { lanes } = this;
