@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { NEEDS_LONG_ENTRY, NEEDS_NEXT_ENTRY } from "../2-commands/results/deferrals.ts";
 import { SHORT_INDEX_ELEMENTS_MAX } from "../3-execution/indexes/indexes.ts";
+import { FIXED_LIMITS } from "../3-execution/limits/limits.ts";
 import { BUDGET_RECORDS } from "../3-execution/limits/budget.ts";
 import {
   encodeExpiry,
@@ -28,6 +29,7 @@ import { RecordedLog, STORES } from "../testing/recorded-log.ts";
 
 type Expiry = ReturnType<typeof putOfItem>["expiry"];
 
+const BUILT_PER_STEP = FIXED_LIMITS.builtPerStep;
 const DELETE = { kind: "delete", condition: { kind: "none" }, wantPrevious: false } as const;
 const NEVER: Expiry = { kind: "none" };
 const SOON: Expiry = { kind: "ttl", ttlMs: 10 };
@@ -212,7 +214,7 @@ test("The budget counts the elements of indexes, so a large FLUSHDB is cut into 
 });
 
 test("The limit on the state counts the entries of a put and of a declaration", () => {
-  const log = new IndexedLog().fill("users", 300);
+  const log = new IndexedLog().fill("users", BUILT_PER_STEP);
   const { machine } = log;
   const commands = [
     declaring("again", BY_MAIL),
@@ -246,19 +248,19 @@ for (const [store, openStore] of Object.entries(STORES)) {
   });
 
   test(`A build goes on from a snapshot, and ends although writes run ahead of it (${store})`, () => {
-    const log = new IndexedLog(openStore).fill("users", 1_200);
+    const log = new IndexedLog(openStore).fill("users", 2.5 * BUILT_PER_STEP);
     log.apply(declaring("again", BY_MAIL));
     const other = new LogWriter(new KvStateMachine({ openStore }), log.time, log.index);
     restoreFrom(other.machine, captureChunks(log.machine));
     for (const writer of [log, other]) {
       for (let round = 0; writer.machine.nextDeadline() === 0; round += 1) {
-        assert.ok(round < 2, "two steps cover the other 700 items");
-        for (const key of keysIn(`users/z${round}`, 600))
+        assert.ok(round < 2, "two steps cover the other items");
+        for (const key of keysIn(`users/z${round}`, 1.25 * BUILT_PER_STEP))
           writer.apply(encodeOperation(putOfItem(key, { email: key }), {}));
         writer.tick();
       }
       assert.ok(writer.machine.reader.indexes.every(({ progress }) => progress.state === "ready"));
     }
-    assert.equal(other.machine.stores.collections.elements.size, 6 * 2_400);
+    assert.equal(other.machine.stores.collections.elements.size, 6 * 5 * BUILT_PER_STEP);
   });
 }

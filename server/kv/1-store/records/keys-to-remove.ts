@@ -8,6 +8,8 @@ import type { KeyRange, RecordStore, ValueIndexes } from "./record-store.ts";
  * A separate pool: in the shared one, each copy would keep the garbage of the scan around it alive.
  */
 const copies = new RangePool();
+/** The keys of a range share the engine's pages, but each element of an index may have its own. */
+const ELEMENT_WEIGHT = 4;
 
 /** `limit` counts keys, and `weightMax` their weights, to which `indexes` add. */
 export function keysToRemove(
@@ -28,7 +30,7 @@ export function keysToRemove(
     copyRange(key, copy.bytes, copy.from);
     keys.push(rangeIn(key.database ?? 0, copy));
     nameBytes += lengthOf(key);
-    weight += weightOfKey(key) + (indexes?.elementsOf(key) ?? 0);
+    weight += weightOfKey(key) + ELEMENT_WEIGHT * (indexes?.elementsOf(key) ?? 0);
     store.expectRemoved?.(nameBytes);
     return true;
   });
