@@ -53,6 +53,8 @@ interface Body extends Partial<IndexInfo> {
 interface Moment {
   readonly index: PlainIndex | undefined;
   readonly revision: number;
+  /** The answer may show no item that was due by this time. */
+  readonly time: number;
 }
 
 const CODES = {
@@ -178,10 +180,9 @@ export class IndexClient implements Client {
     query: Query,
     after?: { readonly cursor: string; readonly row: Row },
   ): void {
-    const { ledger, scheduler, tally } = this.#cluster;
-    const { time } = ledger.indexedAt(ledger.seen);
+    const { scheduler, tally } = this.#cluster;
     let page: readonly Row[] = [];
-    const isRight = ({ index, revision }: Moment, body: Body): boolean => {
+    const isRight = ({ index, revision, time }: Moment, body: Body): boolean => {
       if (index?.state !== "ready") return body.error?.code === CODES[index?.state ?? "absent"];
       if (body.revision !== revision) return false;
       const rows = selected(this.#rowsOf(index, revision), query, after?.row);
@@ -223,7 +224,7 @@ export class IndexClient implements Client {
     const body = sent === undefined ? null : JSON.stringify(sent);
     const request = { method, target, headers: { "content-type": "application/json" }, body };
     const floor = ledger.seen;
-    const judge = (answer: Body): void => {
+    const judge = (answer: Body, time: number): void => {
       const point = ledger.lastIndex;
       const said = (): string => `${method} ${target} ${body} is answered ${jsonOf(answer)}`;
       if (answer.error !== undefined && !Object.values<string>(CODES).includes(answer.error.code)) {
@@ -234,7 +235,8 @@ export class IndexClient implements Client {
       let at = point;
       for (; at >= floor; at -= 1) {
         const { indexes, revision } = ledger.indexedAt(at);
-        if (isRight({ index: indexes.find((one) => one.name === name), revision }, answer)) break;
+        if (isRight({ index: indexes.find((one) => one.name === name), revision, time }, answer))
+          break;
       }
       promised("not-linearizable", at >= floor, () => `${said()}: wrong from ${floor} to ${point}`);
       if (!this.#isStopped) done(answer);
@@ -246,11 +248,16 @@ export class IndexClient implements Client {
       this.#standing.underWay -= 1;
     };
     this.#cluster.call(this.#standing.chooseNode(1), end, (process, settle) => {
+      const { replica } = process;
+      const { role, term } = replica.raft;
+      const arrivedAt = replica.clusterTime;
       const hear = (answer: Body): void => {
         if (isOver) return;
         settle();
         end();
-        judge(answer);
+        // Only a leader's own clock is never ahead of the stamps that follow.
+        const hasLed = role === "leader" && replica.raft.term === term;
+        judge(answer, hasLed ? arrivedAt : ledger.indexedAt(floor).time);
       };
       this.#front.serve(process, request, (response) => {
         response
