@@ -6,8 +6,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { NEEDS_LONG_ENTRY, NEEDS_NEXT_ENTRY } from "../2-commands/results/deferrals.ts";
 import { SHORT_INDEX_ELEMENTS_MAX } from "../3-execution/indexes/indexes.ts";
-import { FIXED_LIMITS } from "../3-execution/limits/limits.ts";
 import { BUDGET_RECORDS } from "../3-execution/limits/budget.ts";
+import { FIXED_LIMITS } from "../3-execution/limits/limits.ts";
 import {
   encodeExpiry,
   encodeLease,
