@@ -142,7 +142,7 @@ async function holdsPointedWatch(page: Page): Promise<void> {
 
 async function endsQuestionOfClaimedJob(page: Page): Promise<void> {
   const queue = kv.queue("claimed");
-  const id = await queue.add(1);
+  const id = (await queue.add(1)) ?? assert.fail("the job has no id");
   await open(page, "queues/claimed");
   await page.getByLabel("Job id").fill(id);
   const jobs = page.getByRole("region", { name: "Jobs" });
