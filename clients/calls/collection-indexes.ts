@@ -52,21 +52,18 @@ export class CollectionIndexes {
       const wanted = { ...index, prefix: `${collection}/` };
       this.#indexes.set(name, namedIndex(`${collection}.${name}`, wanted));
     }
+    if (this.#indexes.size === 0) return;
     const all = [...this.#indexes.values()];
-    if (all.length > 0 && (serializer !== undefined || !storeParsed)) {
+    if (serializer !== undefined || !storeParsed) {
       const cure = storeParsed ? "serializer: false" : "storeParsed: true";
       throw new InvalidArgumentError(
         `the collection ${collection} would store other fields than it reads, so it can have no indexes; use ${cure}`,
       );
     }
     const confirm = (body: unknown): number => confirmedMs(all, indexesIn(body));
-    const need = {
-      id: JSON.stringify(all),
-      name: "collection.verifyIndexes",
-      path: INDEXES,
-      confirm,
-    };
-    this.needs = all.length === 0 ? undefined : [need];
+    this.needs = [
+      { id: JSON.stringify(all), name: "collection.verifyIndexes", path: INDEXES, confirm },
+    ];
   }
 
   async create(options: CallOptions): Promise<void> {
