@@ -5,6 +5,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { z } from "zod";
+import { INDEX_LIMITS } from "../../clients/contract/index-contract.ts";
 import { JOB_ERROR_BYTES_MAX, JOB_LIMIT_MAX } from "../../clients/contract/queue-contract.ts";
 import { JOB_GROUP_BYTES_MAX, LIMITS } from "../../clients/contract.ts";
 import { HEADER_LIST_BYTES_MAX } from "../../server/api/etcd/http2/header-decoder.ts";
@@ -59,6 +60,13 @@ const FIXED: Readonly<Record<string, readonly number[]>> = {
   ],
   "all data, as counted": [100 * STATE_SHARE, STATE_BYTES_MAX],
   stream: [GROUPS_MAX, CONSUMERS_MAX, LIMITS.groupBytesMax],
+  indexes: [
+    INDEX_LIMITS.indexesMax,
+    INDEX_LIMITS.indexesPerKeyMax,
+    INDEX_LIMITS.fieldsMax,
+    INDEX_LIMITS.nameBytesMax,
+  ],
+  "indexed item": [INDEX_LIMITS.valueBytesMax, INDEX_LIMITS.entryBytesMax],
   leases: [COORDINATION_LIMITS.leasesMax],
   "holders and waiters of locks": [
     COORDINATION_LIMITS.locksMax,
