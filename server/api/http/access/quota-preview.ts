@@ -7,6 +7,7 @@ import type { QuotaLimits, QuotaPreview } from "../../../../clients/contract.ts"
 import {
   type ByteString,
   databaseOf,
+  isEvictable,
   type KvRecord,
   nameOf,
   recordBytes,
@@ -90,8 +91,7 @@ function measure(
 function mayEvict(rules: readonly Rule[], key: ByteString, record: KvRecord): boolean {
   if (record.lease !== 0 || record.collection?.kind === "stream") return false;
   return rules.every(
-    ({ prefix, evict }) =>
-      evict === "allkeys" || (evict === "volatile" && record.expiresAt !== 0) || !isIn(key, prefix),
+    ({ prefix, evict }) => isEvictable(evict, record.expiresAt) || !isIn(key, prefix),
   );
 }
 

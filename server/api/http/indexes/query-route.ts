@@ -114,7 +114,8 @@ queryRoutes.addAccelerated(
       };
       const page = reader.indexPage(index, asked);
       for (const { key } of page.items) reader.noteRead(key, true);
-      const cursor = page.last === undefined ? "" : `,"cursor":"${cursorOf(planned, page.last)}"`;
+      const cursor =
+        page.last === undefined ? "" : `,"cursor":"${cursorOf(planned.mark(), page.last)}"`;
       return answerPage(call, page, `],"revision":${revision}${cursor}}`, headers);
     });
   },
@@ -141,16 +142,17 @@ function plan(call: Call, reader: KvReader, name: ByteString): Planned | PlainRe
     return `${checksum(Buffer.from(query)).toString(36)}.`;
   };
   if (body.cursor === undefined) return { index, start, end, mark };
-  const last = Buffer.from(body.cursor.slice(mark().length), "base64url").toString("latin1");
-  const isOwn = cursorOf({ mark }, last) === body.cursor && last >= start && last < end;
+  const marked = mark();
+  const last = Buffer.from(body.cursor.slice(marked.length), "base64url").toString("latin1");
+  const isOwn = cursorOf(marked, last) === body.cursor && last >= start && last < end;
   if (!isOwn) return refuse(request, OTHER_CURSOR);
   return body.reverse
     ? { index, start, end: last, mark }
     : { index, start: `${last}\0`, end, mark };
 }
 
-function cursorOf({ mark }: Pick<Planned, "mark">, last: ByteString): string {
-  return mark() + Buffer.from(last, "latin1").toString("base64url");
+function cursorOf(mark: string, last: ByteString): string {
+  return mark + Buffer.from(last, "latin1").toString("base64url");
 }
 
 function faultOf(query: QueryWanted, on: readonly string[]): string | undefined {

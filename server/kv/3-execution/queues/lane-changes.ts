@@ -4,13 +4,17 @@ import { ENTRY_VALUE_BYTES_MAX } from "../../../platform/limits.ts";
 import { type ByteRange, lengthOf, textOf } from "../../1-store/bytes/byte-range.ts";
 import type {
   AllLimits,
-  JobLimits,
   LaneChange,
   LimitSetting,
 } from "../../2-commands/command/queue-operation.ts";
 import type { OperationResult } from "../../2-commands/results/result.ts";
 import { positionIn } from "../formats/lane-key.ts";
-import { hasLimits, isCancelledIn, type LaneRecord } from "../formats/lane-records.ts";
+import {
+  areSameLimits,
+  hasLimits,
+  isCancelledIn,
+  type LaneRecord,
+} from "../formats/lane-records.ts";
 import { ZERO_ID } from "../formats/stream-id.ts";
 import { isPrepared } from "../lanes/lane-status.ts";
 import type { LaneView } from "../lanes/lane-view.ts";
@@ -101,14 +105,12 @@ export function replacesLimits(
   setting: LimitSetting<ByteRange>,
   { limits, eachLane }: AllLimits,
 ): boolean {
-  if (setting.does === "set-lane-limits")
-    return isSame(limits, view?.lane(textOf(setting.lane)).limits) && !hasLimits(eachLane);
-  return isSame(limits, view?.queue.limits) && isSame(eachLane, view?.queue.eachLane);
-}
-
-function isSame(one: JobLimits, other: JobLimits = {}): boolean {
-  const isSameRate = one.rate?.count === other.rate?.count && one.rate?.perMs === other.rate?.perMs;
-  return isSameRate && one.concurrency === other.concurrency && one.ordered === other.ordered;
+  const isOfLane = setting.does === "set-lane-limits";
+  const current = isOfLane ? view?.lane(textOf(setting.lane)) : view?.queue;
+  const currentOfEach = isOfLane ? undefined : view?.queue.eachLane;
+  return (
+    areSameLimits(limits, current?.limits ?? {}) && areSameLimits(eachLane, currentOfEach ?? {})
+  );
 }
 
 /** Takes one step through the index of a lane that is being cancelled. Newer jobs stay. */

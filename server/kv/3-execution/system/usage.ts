@@ -162,11 +162,13 @@ export function isProtected(
 ): boolean {
   if (record.lease !== 0) return true;
   if (role === "head" && headIn(record.valueBytes).kind === "stream") return true;
-  for (const { start, evict } of rules) {
-    const isAllowed = evict === "allkeys" || (evict === "volatile" && record.expiresAt !== 0);
-    if (!isAllowed && beginsWith(key, start)) return true;
-  }
+  for (const { start, evict } of rules)
+    if (!isEvictable(evict, record.expiresAt) && beginsWith(key, start)) return true;
   return false;
+}
+
+export function isEvictable(policy: EvictionPolicy | undefined, expiresAt: number): boolean {
+  return policy === "allkeys" || (policy === "volatile" && expiresAt !== 0);
 }
 
 function add(
