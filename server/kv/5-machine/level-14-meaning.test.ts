@@ -124,6 +124,15 @@ for (const [store, openStore] of Object.entries(STORES)) {
     assert.deepEqual(log.digests(), { results: "55f4139a2a225fbe", states: "7a449f28d334bea3" });
   });
 
+  test(`Builds and deletions keep the sizes of their steps at level 14 (${store})`, () => {
+    const log = new RecordedLog(openStore, LEVEL_14);
+    for (let at = 100; at < 400; at += 1) log.do(putOfItem(`users/${at}`, { email: at }));
+    log.apply(declaring("mail", BY_MAIL));
+    assert.deepEqual(log.machine.reader.indexes[0]?.progress, { state: "building", next: "300" });
+    const result = log.do({ kind: "delete-range", start: "users/", end: "v", limit: 2_000 });
+    assert.equal(result.kind === "deleted" && result.deleted, 61);
+  });
+
   test(`Rate limits keep their results and states at level 14 (${store}, seed 1)`, () => {
     const log = new RecordedLog(openStore, LEVEL_13);
     log.raiseLevel(LEVEL_14);

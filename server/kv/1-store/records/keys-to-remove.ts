@@ -8,8 +8,11 @@ import type { KeyRange, RecordStore, ValueIndexes } from "./record-store.ts";
  * A separate pool: in the shared one, each copy would keep the garbage of the scan around it alive.
  */
 const copies = new RangePool();
-/** The keys of a range share the engine's pages, but each element of an index may have its own. */
-const ELEMENT_WEIGHT = 4;
+/**
+ * The keys of a range share the engine's pages, but each element of an index may have its own.
+ * Other clients wait for several steps, so a step takes only about 10 ms with the engine on disk.
+ */
+const ELEMENT_WEIGHT = 16;
 
 /** `limit` counts keys, and `weightMax` their weights, to which `indexes` add. */
 export function keysToRemove(
