@@ -15,7 +15,9 @@ export function isObjectAddress(address: string): boolean {
   if (!hasScheme(address)) return false;
   const advice =
     "write s3://BUCKET/… for S3 or a compatible service, or begin a local path with / or ./";
-  throw new Error(`${address} has an unknown scheme; ${advice}`);
+  throw new Error(
+    `${address} has an unknown scheme or host, or was not expanded by a shell; ${advice}`,
+  );
 }
 
 /** A bucket and the prefix of all names in it. */

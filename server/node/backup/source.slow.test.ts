@@ -16,6 +16,11 @@ test("an address with an unknown scheme is not taken for a local path", async ()
     "ops@host:",
     "ops@host:/",
     "~/",
+    "~root/",
+    "$HOME/",
+    "host:",
+    "10.0.0.7:",
+    "10.0.0.7:/",
   ]) {
     const address = `${scheme}bucket/y`;
     assert.throws(() => backupFiles.directory(address), refusal);
@@ -33,6 +38,7 @@ test("a local path may have a colon, and so may the addresses of its backups", (
     "./gs:/x",
     "at-12:30/x",
     "./~/x",
+    "2027-01-09T10:00:00+00:00",
     "a@b/c",
   ])
     assert.doesNotThrow(() => backupFiles.file(placeAt(path).addressOf("a.backup")), path);
