@@ -1,6 +1,7 @@
 /** The calls that add jobs. Those of one group are serialised, and the others run in parallel. */
+
 import { listOf, object, optional, text } from "../contract/schema.ts";
-import { jobAddedSchema, transactionResponseSchema } from "../contract.ts";
+import { jobAddedSchema, LIMITS, transactionResponseSchema } from "../contract.ts";
 import { ADD, ADD_ONCE } from "../encoding/arguments.ts";
 import { decode } from "../encoding/decode.ts";
 import { withQuery } from "../encoding/key.ts";
@@ -62,7 +63,9 @@ export class QueueAdds {
     given: AddOptions,
   ): Promise<readonly string[] | undefined> {
     const options = ADD.check(given, "queue.addMany");
-    if (!Array.isArray(values)) throw new InvalidArgumentError("addMany takes a list of jobs");
+    const { transactionStepsMax } = LIMITS;
+    if (!Array.isArray(values) || values.length > transactionStepsMax)
+      throw new InvalidArgumentError(`addMany takes a list of up to ${transactionStepsMax} jobs`);
     const jobs = Array.from(values, (value) => encodeJob(value, this.#queue.serializer));
     return this.#addAll(jobs, options);
   }

@@ -43,6 +43,17 @@ async function deadErrors(queue: Queue): Promise<readonly unknown[]> {
   return (await queue.list("dead")).map(({ failure }) => failure?.error);
 }
 
+test("an error that a handler returns counts as thrown", async () => {
+  const queue = kv.queue("q");
+  await queue.add("job");
+  const errors = [new DelayedError("30s"), new Error("busy"), new UnrecoverableError("gone")];
+  await queue.work(() => errors.shift(), { onError: () => {} });
+  await kv.advance(29_000);
+  assert.equal(errors.length, 2);
+  await kv.advance(60_000);
+  assert.match(String(await deadErrors(queue)), /gone/u);
+});
+
 describe("a DelayedError", () => {
   test("returns the job after its time, with its id and failure, and counts nothing", async () => {
     const queue = kv.queue("q", { maxDeliveries: 2 });

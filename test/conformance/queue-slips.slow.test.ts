@@ -56,6 +56,26 @@ test("every call that takes a date refuses one in seconds", async () => {
   }
 });
 
+test("every call that takes a delay refuses a date in its place", async () => {
+  const queue = kv.queue("q");
+  const calls = [
+    (delayMs: number) => queue.add(1, { delayMs }),
+    (delayMs: number) => queue.addMany([1], { delayMs }),
+    (delayMs: number) => queue.addOnce("k", 1, { delayMs, ttl: "1h" }),
+    async (delayMs: number) => kv.txn().enqueue("q", 1, { delayMs }).commit(),
+  ];
+  for (const call of calls) {
+    await assert.rejects(call(Date.UTC(2030, 0)), /for a date, use at/u);
+    await call(100 * 365 * 86_400_000);
+  }
+});
+
+test("addMany names its limit", async () => {
+  const queue = kv.queue("q");
+  await assert.rejects(queue.addMany(Array(1_001).fill(1)), /addMany takes .* 1000 jobs/u);
+  assert.equal((await queue.addMany(Array(1_000).fill(1)))?.length, 1_000);
+});
+
 test("a redrive with undefined ids moves nothing, and one without ids moves all", async () => {
   const queue = kv.queue("q", { maxDeliveries: 1 });
   await queue.add(1);
