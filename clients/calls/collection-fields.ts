@@ -10,6 +10,7 @@ import { differenceOf } from "../encoding/difference.ts";
 import { InvalidArgumentError } from "../errors.ts";
 
 type Fields = Record<string, unknown>;
+export type Path = readonly (string | number)[];
 
 /** A stored field that `holder`, a part of the new value, lacks. */
 interface Missing {
@@ -17,7 +18,7 @@ interface Missing {
   readonly name: string;
   readonly value: unknown;
   /** The path of `holder` in the new value. */
-  readonly path: readonly (string | number)[];
+  readonly path: Path;
 }
 
 export interface ItemUpdate {
@@ -57,6 +58,37 @@ export async function withUnknownFields(update: ItemUpdate): Promise<object | un
   return kept.length === 0 ? undefined : Object(next);
 }
 
+/**
+ * Refuses a field that the function has added, and that the schema would strip. Unlike the argument
+ * of a put, the result of a function gets no check for excess properties from TypeScript.
+ */
+export async function refuseStripped(
+  { stored, input, next, parse }: ItemUpdate,
+  parseInput: ItemUpdate["parse"],
+): Promise<void> {
+  const value = next();
+  if (missingIn(value, input, undefined).next().done) return;
+  // A field that the function was given may belong to another variant of a union.
+  const given: unknown = stored === undefined ? undefined : Object(await parse(stored)).value;
+  for (const { name, path } of missingIn(value, input, given)) {
+    if (path.length === 0 && Object.hasOwn(Object(stored), name)) continue;
+    const first = await parseInput(input);
+    const rest = await parseInput(without(input, [...path, name]));
+    if (typeof rest === "string" || !agrees(rest, first, await parseInput(input))) continue;
+    throw new InvalidArgumentError(
+      `the update would not store the field ${[...path, name].join(".")}; add it to the schema, or leave it out`,
+    );
+  }
+}
+
+function without(value: unknown, [name, ...rest]: Path): unknown {
+  if (Array.isArray(value))
+    return value.map((item, at) => (at === name ? without(item, rest) : item));
+  if (!isRecord(value) || name === undefined) return value;
+  const { [name]: part, ...others } = value;
+  return rest.length === 0 ? others : { ...others, [name]: without(part, rest) };
+}
+
 async function isIgnored(field: Missing, next: unknown, update: ItemUpdate): Promise<boolean> {
   const first = await update.parse(update.next());
   insert(field);
@@ -81,7 +113,7 @@ function* missingIn(
   next: unknown,
   stored: unknown,
   output: unknown,
-  path: Missing["path"] = [],
+  path: Path = [],
   above: readonly unknown[] = [],
 ): Generator<Missing, void, undefined> {
   // A serializer may return a cyclic value.

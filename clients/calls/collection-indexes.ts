@@ -24,6 +24,7 @@ import {
   queryCount,
   queryPage,
 } from "./index-calls.ts";
+import { IndexFields } from "./index-fields.ts";
 import type { Bounds, IndexesOf, ItemPage, PageOptions } from "./index-types.ts";
 
 /** A build can still fail, and the index would then enforce nothing. */
@@ -34,23 +35,31 @@ export class CollectionIndexes {
   readonly needs: readonly Prerequisite[] | undefined;
   readonly #caller: ClusterCaller;
   readonly #collection: string;
+  readonly #fields: IndexFields;
   readonly #indexes = new Map<unknown, NamedIndex>();
 
   constructor(
     caller: ClusterCaller,
     collection: string,
-    { serializer, storeParsed }: ValueOptions,
-    indexes: IndexesOf<unknown> = {},
+    schema: object | undefined,
+    {
+      serializer,
+      storeParsed,
+      indexes = {},
+    }: ValueOptions & { readonly indexes: IndexesOf<unknown> | undefined },
   ) {
     this.#caller = caller;
     this.#collection = collection;
     requireObject("indexes", indexes);
+    this.#fields = new IndexFields(Object.keys(indexes).length === 0 ? undefined : schema);
     for (const [name, index] of Object.entries(indexes)) {
       requireObject(`the index ${name}`, index);
       if ("prefix" in index)
         refuseOption(`the index ${name}`, "prefix", "use kv.admin.createIndex");
       const wanted = { ...index, prefix: `${collection}/` };
-      this.#indexes.set(name, namedIndex(`${collection}.${name}`, wanted));
+      const named = namedIndex(`${collection}.${name}`, wanted);
+      this.#fields.requireAll(name, named.on);
+      this.#indexes.set(name, named);
     }
     if (this.#indexes.size === 0) return;
     const all = [...this.#indexes.values()];
@@ -102,12 +111,12 @@ export class CollectionIndexes {
     equal: unknown,
     options: Bounds<unknown> & PageOptions,
   ): Promise<ItemPage<Entry>> {
-    const query = this.#query("collection.list", name, equal);
+    const query = this.#query("collection.list", name, equal, options);
     return queryPage(this.#caller, query, options).catch(this.fail);
   }
 
   count(name: unknown, equal: readonly unknown[], options: Bounds<unknown>): Promise<number> {
-    const query = this.#query("collection.count", name, equal);
+    const query = this.#query("collection.count", name, equal, options);
     return queryCount(this.#caller, query, options).catch(this.fail);
   }
 
@@ -124,8 +133,12 @@ export class CollectionIndexes {
     throw this.named(error);
   };
 
-  #query(name: string, index: unknown, equal: unknown): Query {
+  #query(name: string, index: unknown, equal: unknown, bounds?: Bounds<unknown>): Query {
     const { name: inCluster, ...definition } = this.#indexOf(index);
+    const values: readonly unknown[] = Array.isArray(equal) ? equal : [];
+    for (const [at, value] of values.entries()) this.#fields.requireType(definition.on[at], value);
+    for (const bound of [bounds?.start, bounds?.end])
+      this.#fields.requireType(definition.on[values.length], bound);
     return { name, index: inCluster, equal, definition, isList: true };
   }
 

@@ -90,10 +90,15 @@ test("An update refuses the result of a change in place, which is not the new va
     (cart) => (cart.owner = "ann"),
     (cart) => (cart.owner = null),
     async (cart) => Object.assign(cart.home, { city: "Rome" }),
+    // These happen to change nothing.
+    (cart) => (cart.n = 0),
+    (cart) => (cart.list = cart.list.filter(Boolean)),
+    (cart) => Object.assign(cart.home, {}),
+    (cart) => cart.list.filter(Boolean),
+    (cart) => cart.n && { ...cart, n: cart.n - 1 },
   ];
   const meant: readonly (readonly [(cart: Cart) => unknown, string])[] = [
-    [(cart) => cart.list.length, "2"],
-    [(cart) => cart.home, "{}"],
+    [(cart) => ({ ...cart.home }), "{}"],
     [(cart) => cart.list.pop() && { list: cart.list }, '{"list":[{"a":1}]}'],
     [(cart) => cart.list.pop() && null, "null"],
   ];
@@ -111,6 +116,8 @@ test("An update refuses the result of a change in place, which is not the new va
     await run(kv, () => [1, 2]);
     await run(kv, (list) => Object(list).push(3) && Object(list).slice(-2));
     assert.equal(await storedText(kv), "[2,3]");
+    await run(kv, (list) => ({ list }));
+    assert.equal(await storedText(kv), '{"list":[2,3]}');
   }
 });
 
@@ -123,6 +130,69 @@ test("An update that sets a stored field outside its schema is refused", async (
     await assert.rejects(setting(admin), { ...INVALID, message: /admin; add it to the schema/u });
   await setting(true);
   assert.equal(await storedText(kv), '{"name":"bob","admin":true}');
+});
+
+test("An update that sets a new field outside its schema is refused", async () => {
+  const kv = openKv(":memory:");
+  const place = z.object({ city: z.string() });
+  const items = kv.collection("c", z.object({ home: place, trips: z.array(place) }));
+  const item = { home: { city: "Oslo" }, trips: [{ city: "Bonn" }] };
+  const rome = { city: "Rome", zip: "00100" };
+  const { revision } = await items.put("k", item);
+  for (const [part, message] of [
+    [{ banned: true }, /field banned; add it to the schema/u],
+    [{ home: rome }, /field home\.zip;/u],
+    [{ trips: [...item.trips, rome] }, /field trips\.1\.zip;/u],
+  ] as const) {
+    for (const id of ["k", "absent"]) {
+      const update = items.update(id, (before = item) => ({ ...before, ...Object(part) }));
+      await assert.rejects(update, { ...INVALID, message });
+    }
+  }
+  assert.equal((await kv.list()).revision, revision);
+});
+
+test("An update may give a field that its schema turns into another one", async () => {
+  const kv = openKv(":memory:");
+  const login = z.object({ word: z.string().optional(), size: z.int().optional() });
+  const items = kv.collection(
+    "c",
+    login.transform(({ word, size }) => ({ size: word?.length ?? size })),
+  );
+  await items.put("k", { word: "a" });
+  await items.update("k", (before) => ({ ...before, word: "abc", other: undefined }));
+  assert.equal(await storedText(kv), '{"size":3}');
+});
+
+test("An update is refused if it would transform an untouched value again", async () => {
+  const kv = openKv(":memory:");
+  const price = z.number().transform((n) => n * 100);
+  const schema = z.object({ name: z.string().trim(), price, parts: z.array(z.object({ price })) });
+  const items = kv.collection("c", schema, { storeParsed: false });
+  const lamp = { name: " lamp", price: 49, parts: [{ price: 1 }, { price: 100 }] };
+  const { revision } = await items.put("k", lamp);
+  type Lamp = z.output<typeof schema>;
+  const slips: readonly (readonly [(before: Lamp) => Lamp, RegExp])[] = [
+    [(before) => ({ ...before, parts: [] }), /transform price again/u],
+    [(before) => Object.assign(before, { parts: [] }), /transform price again/u],
+    [({ parts }) => ({ ...lamp, parts: parts.slice(1) }), /transform parts\.1\.price again/u],
+  ];
+  for (const [slip, message] of slips) {
+    const update = items.update("k", (before) => before && slip(before));
+    await assert.rejects(update, { ...INVALID, message });
+  }
+  assert.equal((await items.get("k"))?.revision, revision);
+  await items.update("k", (before) => before && { ...lamp, name: before.name });
+  assert.equal(await storedText(kv), JSON.stringify({ ...lamp, name: "lamp" }));
+});
+
+test("An update may return a text for an object if its schema reads one", async () => {
+  const kv = openKv(":memory:");
+  const words = z.string().transform((text) => text.split(" "));
+  const items = kv.collection("c", words, { storeParsed: false });
+  await items.put("k", "a b");
+  await items.update("k", (before = []) => [...before, "c"].join(" "));
+  assert.equal(await storedText(kv), '"a b c"');
 });
 
 test("An update of an absent key refuses a function that has no return", async () => {
@@ -339,7 +409,7 @@ test("An update to another variant of a union drops the fields of the first one"
   assert.equal(await storedText(kv), '{"state":"paid","newer":2}');
 });
 
-test("An update is refused if it would store a schema's fallback for a value", async () => {
+test("An update is refused if its function gets a schema's fallback for a value", async () => {
   let count = 0;
   const role = z.enum(["user", "admin"]).catch("user");
   const cases: readonly (readonly [z.ZodType, unknown, RegExp])[] = [
@@ -364,9 +434,16 @@ test("An update is refused if it would store a schema's fallback for a value", a
   await kv.putJson("c/k", ["admin", "owner"]);
   const shift = kv.collection("c", z.array(role)).update("k", (roles) => roles?.slice(1));
   await assert.rejects(shift, INVALID);
+  const roles = kv.collection("c", z.array(z.enum(["user", "admin"])).catch([]));
+  await assert.rejects(
+    roles.update("k", (before = []) => [...before, "user" as const]),
+    INVALID,
+  );
+  await roles.update("k", () => undefined);
+  assert.equal(await storedText(kv), '["admin","owner"]');
 });
 
-test("An update may replace a value with a fallback, and store what a schema converts", async () => {
+test("An update may store the fallback of an absent value, and what a schema converts", async () => {
   const kv = openKv(":memory:");
   const schema = z.object({
     role: z.enum(["user", "admin"]).catch("user"),
@@ -383,7 +460,7 @@ test("An update may replace a value with a fallback, and store what a schema con
     ),
   });
   await kv.putJson("c/k", {
-    role: "x",
+    role: "user",
     view: {},
     n: "5",
     name: " A",

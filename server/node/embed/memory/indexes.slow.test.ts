@@ -49,6 +49,38 @@ async function rewritten(answer: Promise<Response>, from: string, to: string): P
   return new Response((await response.text()).replaceAll(from, to), response);
 }
 
+test("a query with another type than its field is refused", async () => {
+  const { kv, users } = await indexed();
+  const untyped = Object(users);
+  for (const query of [
+    () => untyped.getBy("byMail", 7),
+    () => untyped.list("byTeam", ["red", "30"]),
+    () => untyped.list("byTeam", ["red"], { start: "1" }),
+    () => untyped.count("byTeam", [], { end: 1 }),
+    () => untyped.count("byNick", [true]),
+  ])
+    await assert.rejects(query, { ...INVALID, message: /in the schema/u }, String(query));
+  assert.equal(await users.count("byNick", [null]), 0);
+  const mixed = z.looseObject({ a: z.union([z.email(), z.int().nullable()]), b: z.unknown() });
+  const items = kv.collection(
+    "mixed",
+    mixed,
+    Object({ indexes: { all: { on: ["a", "b", "c"] } } }),
+  );
+  await items.createIndexes();
+  for (const a of ["no address", 0.5])
+    assert.equal(await Object(items).count("all", [a, true, "c"]), 0);
+  await assert.rejects(Object(items).count("all", [true]), INVALID);
+});
+
+test("an index on a field that the schema lacks is refused", () => {
+  const misspelt = Object({ byMail: { on: ["mail"], unique: true, optional: true } });
+  assert.throws(() => openKv(":memory:").collection("users", user, { indexes: misspelt }), {
+    ...INVALID,
+    message: /no field mail/u,
+  });
+});
+
 test("a collection finds, lists and counts items that existed before its indexes", async () => {
   const kv = openKv(":memory:");
   const item = (age: number) => ({ email: `${age}@x`, team: age % 2 ? "red" : "blue", age });
