@@ -142,6 +142,13 @@ export function isInSeconds(dateMs: number): boolean {
   return dateMs >= 1e9 && dateMs < 1e11;
 }
 
+export const NOT_A_DATE = "looks like a date; subtract the present time";
+
+/** As dates, these are the years 2020 to 2065. A hundred years, which park a job, are more. */
+export function isLikeDate(delayMs: number): boolean {
+  return delayMs >= 1.6e12 && delayMs < 3e12;
+}
+
 /** A longer error of a job is cut. */
 export const JOB_ERROR_BYTES_MAX = 1_024;
 

@@ -63,9 +63,14 @@ test("every call that takes a delay refuses a date in its place", async () => {
     (delayMs: number) => queue.addMany([1], { delayMs }),
     (delayMs: number) => queue.addOnce("k", 1, { delayMs, ttl: "1h" }),
     async (delayMs: number) => kv.txn().enqueue("q", 1, { delayMs }).commit(),
+    async (delayMs: number) => {
+      await queue.add(1);
+      await (await queue.receive())[0]?.release({ delayMs });
+    },
+    (forMs: number) => queue.pause({ forMs }),
   ];
   for (const call of calls) {
-    await assert.rejects(call(Date.UTC(2030, 0)), /for a date, use at/u);
+    await assert.rejects(call(Date.UTC(2030, 0)), /looks like a date/u);
     await call(100 * 365 * 86_400_000);
   }
 });

@@ -2,8 +2,10 @@
 import { isUtf8 } from "node:buffer";
 import * as z from "zod";
 import {
+  isLikeDate,
   JOB_ERROR_BYTES_MAX,
   JOB_STATES,
+  NOT_A_DATE,
   VISIBILITY_MS_DEFAULT,
 } from "../../../../clients/contract/queue-contract.ts";
 import { JOB_GROUP_BYTES_MAX, LIMITS } from "../../../../clients/contract.ts";
@@ -49,9 +51,13 @@ const VISIBILITY = {
   ),
   visibilityMs: inMilliseconds(1, LIMITS.ttlMsMax),
 };
+const delayMs = inMilliseconds(0, LIMITS.ttlMsMax).refine(
+  (ms = 0) => !isLikeDate(ms),
+  `The delay ${NOT_A_DATE}.`,
+);
 const DELAY = {
   delay: duration("delay", 0, LIMITS.ttlMsMax).describe("Deliver only after this time: `5m`."),
-  delayMs: inMilliseconds(0, LIMITS.ttlMsMax),
+  delayMs,
 };
 const deadLetter = keyInQuery.optional().describe("The dead-letter queue (default `{name}:dead`).");
 const maxDeliveries = integer(1, DELIVERIES_MAX)
@@ -204,7 +210,7 @@ export const groupQuery = queueQuery.extend({ group: onlyGroup });
 export const pauseQuery = groupQuery
   .extend({
     for: duration("for", 0, LIMITS.ttlMsMax).describe("How long: `30s`. By default until resumed."),
-    forMs: inMilliseconds(0, LIMITS.ttlMsMax),
+    forMs: delayMs,
   })
   .check(atMostOne("for", "forMs"));
 export const cancelQuery = queueQuery

@@ -1,5 +1,10 @@
 /** Converts the fields of the operations on jobs. */
-import { isInSeconds, NOT_SECONDS } from "../../../../clients/contract/queue-contract.ts";
+import {
+  isInSeconds,
+  isLikeDate,
+  NOT_A_DATE,
+  NOT_SECONDS,
+} from "../../../../clients/contract/queue-contract.ts";
 import { LIMITS } from "../../../../clients/contract.ts";
 import { type Operation, rangeOf, textOf, withLane } from "../../../kv/index.ts";
 import { entryOf, receiptFrom } from "../queues/jobs.ts";
@@ -39,8 +44,11 @@ function dueFrom(fields: Fields): { readonly delayMs: number; readonly atMs: num
   switch (fields.oneOf(["delay", "delayMs", "at", "atMs"])) {
     case "delay":
       return { ...AT_ONCE, delayMs: fields.time("delay", 0, LIMITS.ttlMsMax) };
-    case "delayMs":
-      return { ...AT_ONCE, delayMs: fields.whole("delayMs", 0, LIMITS.ttlMsMax) };
+    case "delayMs": {
+      const delayMs = fields.whole("delayMs", 0, LIMITS.ttlMsMax);
+      if (isLikeDate(delayMs)) fields.refuse(`Its delayMs ${NOT_A_DATE}.`);
+      return { ...AT_ONCE, delayMs };
+    }
     case "atMs": {
       const atMs = fields.whole("atMs", 0, DATE_MS_MAX);
       if (isInSeconds(atMs)) fields.refuse(`Its atMs ${NOT_SECONDS}.`);
