@@ -54,6 +54,36 @@ test("an error that a handler returns counts as thrown", async () => {
   assert.match(String(await deadErrors(queue)), /gone/u);
 });
 
+test("a date as the delay of a handler or a backoff is reported, and the job returns", async () => {
+  const delayMs = Date.UTC(2030, 0);
+  for (const error of [new DelayedError({ delayMs }), new Error("busy")]) {
+    const queue = kv.queue(error.name);
+    await queue.add("job");
+    const errors = [error];
+    const reported: unknown[] = [];
+    const onError = (one: unknown) => reported.push(one);
+    await queue.work(() => errors.shift(), { onError, backoffMs: () => delayMs });
+    await kv.advance(60_000);
+    assert.match(String(reported.at(-1)), /looks like a date/u);
+    assert.equal((await kv.elements(error.name))?.length, 0);
+  }
+});
+
+test("a handler that returns unfinished work fails its job", async () => {
+  const queue = kv.queue("q", { maxDeliveries: 1 });
+  const handlers: readonly ((txn: Transaction) => unknown)[] = [
+    () => [1, 2].map(async (n) => n),
+    () => kv.txn().add("sum", 1),
+    (txn) => txn.add("sum", 1),
+    () => Promise.all([1, 2].map(async (n) => n)),
+  ];
+  await queue.addMany([...handlers.keys()]);
+  await queue.work((job, _signal, txn) => handlers[Number(job.value)]?.(txn), { onError() {} });
+  await kv.advance(1_000);
+  assert.match((await deadErrors(queue)).join("\n"), /^.*Promise\.all.*\n.*commit.*$/u);
+  assert.equal(await kv.counter("sum").get(), 1);
+});
+
 describe("a DelayedError", () => {
   test("returns the job after its time, with its id and failure, and counts nothing", async () => {
     const queue = kv.queue("q", { maxDeliveries: 2 });
