@@ -1,5 +1,5 @@
-/** Finds the stored values of an item for which its schema gives another value. */
-import { differenceOf } from "../encoding/difference.ts";
+/** Finds the values of a stored item, also absent ones, for which its schema gives another. */
+import { isSame } from "../encoding/difference.ts";
 import { type ItemUpdate, isRecord, type Path } from "./collection-fields.ts";
 
 export interface Conversion {
@@ -25,15 +25,16 @@ export function conversionsIn(
   // A serializer may return a cyclic value.
   const above = new Set<unknown>();
   function visit(holder: object, name: string | number, output: unknown, path: Path): void {
-    const stored: unknown = Reflect.get(holder, name);
-    if (stored === undefined || stored === output || above.has(stored)) return;
+    const stored: unknown = Object.hasOwn(holder, name) ? Reflect.get(holder, name) : undefined;
+    if (stored === output || above.has(stored)) return;
     const isParent = isRecord(stored) ? isRecord(output) : [stored, output].every(Array.isArray);
     if (isParent ? !visitParts(Object(stored), Object(output), path) : isSame(stored, output))
       return;
     const outputFor: Conversion["outputFor"] = async (other) => {
-      Reflect.set(holder, name, other);
+      if (other !== undefined) Reflect.set(holder, name, other);
       const parsed = await parse(root.value).catch(() => "it throws");
-      Reflect.set(holder, name, stored);
+      if (stored === undefined) Reflect.deleteProperty(holder, name);
+      else Reflect.set(holder, name, stored);
       if (typeof parsed === "string") return undefined;
       return { value: path.reduce((value, part) => Object(value)[part], parsed.value) };
     };
@@ -42,18 +43,18 @@ export function conversionsIn(
   }
   /** Returns whether a part differs or is missing. One that is added, as a default, is no loss. */
   function visitParts(stored: object, output: object, path: Path): boolean {
-    const names = Array.isArray(stored) ? [...stored.keys()] : Object.keys(stored);
-    const known = names.filter((name) => Object.hasOwn(output, name));
     const before = found.length;
     above.add(stored);
-    for (const name of known) visit(stored, name, Reflect.get(output, name), [...path, name]);
+    for (const name of namesIn(output))
+      visit(stored, name, Reflect.get(output, name), [...path, name]);
     above.delete(stored);
-    return found.length > before || known.length < names.length;
+    const isChanged = found.slice(before).some((part) => part.stored !== undefined);
+    return isChanged || namesIn(stored).some((name) => !Object.hasOwn(output, name));
   }
   visit(root, "value", itemOutput, []);
   return found;
 }
 
-function isSame(one: unknown, other: unknown): boolean {
-  return differenceOf(one, other) === undefined;
+function namesIn(value: object): readonly (string | number)[] {
+  return Array.isArray(value) ? [...value.keys()] : Object.keys(value);
 }

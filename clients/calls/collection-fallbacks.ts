@@ -18,14 +18,21 @@ export async function refusalOfFallback(
   const tests = new Map<string, Test>();
   for (const conversion of conversions) {
     const { place, path, output } = conversion;
+    if (losesNothing(conversion)) continue;
     const isFallback = tests.get(place) ?? (await testOf(conversion));
     tests.set(place, isFallback);
     if (isFallback(output))
       return new InvalidArgumentError(
-        `the update would replace the stored ${path.join(".") || "item"}, which the schema does not accept, with a fallback; extend the schema, or use put`,
+        `the schema does not accept the stored ${path.join(".") || "item"}, and an update must not build on its fallback; extend the schema, or use put`,
       );
   }
   return undefined;
+}
+
+/** A valid value may be converted into the fallback, as "0" into 0. An absent one is no loss. */
+function losesNothing({ stored, output }: Conversion): boolean {
+  const spelt = (value: unknown): string => String(value).trim().toLowerCase();
+  return stored === undefined || (typeof stored !== "object" && spelt(stored) === spelt(output));
 }
 
 /** Without a fallback, no value passes the test. */

@@ -6,7 +6,7 @@
  * lacks it, and if the new value has the same output with it as without it. The second test finds
  * the fields that a transform reads under another name.
  */
-import { differenceOf } from "../encoding/difference.ts";
+import { isSame } from "../encoding/difference.ts";
 import { InvalidArgumentError } from "../errors.ts";
 
 type Fields = Record<string, unknown>;
@@ -94,14 +94,14 @@ async function isIgnored(field: Missing, next: unknown, update: ItemUpdate): Pro
   insert(field);
   const withField = await update.parse(next);
   if (typeof withField === "string") refuseLoss(field);
-  const isSame = agrees(withField, first, await update.parse(update.next()));
+  const isUnchanged = agrees(withField, first, await update.parse(update.next()));
   Reflect.deleteProperty(field.holder, field.name);
-  return isSame;
+  return isUnchanged;
 }
 
 /** Compares only where two runs of the schema agree, since a default may be random or the time. */
 export function agrees(output: unknown, first: unknown, second: unknown): boolean {
-  if (differenceOf(first, second) === undefined) return differenceOf(first, output) === undefined;
+  if (isSame(first, second)) return isSame(first, output);
   if (!isRecord(first) && !Array.isArray(first)) return true;
   return Object.keys({ ...Object(first), ...Object(output) }).every((name) =>
     agrees(Object(output)[name], Object(first)[name], Object(second)[name]),
@@ -193,7 +193,7 @@ function insert({ holder, name, value }: Missing): void {
 /** The schema would strip the new value of such a field, and the stored one would stay. */
 function refuseIgnoredChange({ name, value }: Missing, input: unknown): void {
   if (!isRecord(input) || !Object.hasOwn(input, name)) return;
-  if (differenceOf(value, input[name]) === undefined) return;
+  if (isSame(value, input[name])) return;
   throw new InvalidArgumentError(
     `the update cannot change the stored field ${name}; add it to the schema, or drop it with put`,
   );

@@ -2,9 +2,10 @@
  * With `storeParsed: false`, the function of an update gets a schema's output, and must return its
  * input. If both have one type, `{ ...item }` compiles, and each update would transform it again.
  */
+import { isSame } from "../encoding/difference.ts";
 import { InvalidArgumentError } from "../errors.ts";
 import type { Conversion } from "./collection-conversions.ts";
-import { agrees, type ItemUpdate, isRecord, type Path } from "./collection-fields.ts";
+import { type ItemUpdate, isRecord, type Path } from "./collection-fields.ts";
 
 export async function refuseSecondTransform(
   conversions: readonly Conversion[],
@@ -34,9 +35,10 @@ function newValuesAt(input: unknown, stored: unknown, path: Path): ReadonlySet<u
 }
 
 async function changesAgain({ stored, output, outputFor }: Conversion): Promise<boolean> {
-  const first = await outputFor(stored);
   const twice = await outputFor(output);
-  return twice !== undefined && !agrees(twice, first, await outputFor(stored));
+  if (twice === undefined || isSame(twice.value, output)) return false;
+  // What is random, or the time, changes at each read anyway.
+  return isSame((await outputFor(stored))?.value, output);
 }
 
 /** An item may have moved to any place in its list. */

@@ -10,6 +10,9 @@ import { InvalidArgumentError } from "../errors.ts";
 interface JsonSchema {
   readonly type?: string | readonly string[];
   readonly anyOf?: readonly JsonSchema[];
+  readonly oneOf?: readonly JsonSchema[];
+  readonly $ref?: string;
+  readonly $defs?: Readonly<Record<string, JsonSchema>>;
   readonly properties?: Readonly<Record<string, JsonSchema>>;
   readonly additionalProperties?: unknown;
 }
@@ -28,19 +31,40 @@ export class IndexFields {
   }
 
   requireAll(index: string, fields: readonly string[]): void {
-    const { properties = {}, additionalProperties } = this.#schema;
-    const missing = fields.find((field) => !Object.hasOwn(properties, field));
-    if (missing !== undefined && additionalProperties === false)
+    const missing = fields.find((field) => this.#schemasOf(field).length === 0);
+    if (missing !== undefined)
       throw new InvalidArgumentError(`the schema has no field ${missing} for the index ${index}`);
   }
 
   /** Null stands for an absent field, and the query refuses other types itself. */
   requireType(field: string | undefined, value: unknown): void {
-    if (field === undefined || !["string", "number", "boolean"].includes(typeof value)) return;
-    if (!allows(this.#schema.properties?.[field] ?? {}, typeof value))
+    const given = typeof value;
+    if (field === undefined || !["string", "number", "boolean"].includes(given)) return;
+    const types = this.#schemasOf(field).flatMap(({ type = given }) => type);
+    if (!types.some((type) => (type === "integer" ? "number" : type) === given))
       throw new InvalidArgumentError(
-        `${shown(value)} is a ${typeof value}, but the field ${field} is none in the schema`,
+        `the schema allows no ${given} such as ${shown(value)} in the field ${field}`,
       );
+  }
+
+  #schemasOf(field: string): readonly JsonSchema[] {
+    return this.#variantsOf(this.#schema).flatMap(({ properties, additionalProperties }) => {
+      const schema = properties?.[field] ?? (additionalProperties === false ? undefined : {});
+      return schema === undefined ? [] : this.#variantsOf(schema);
+    });
+  }
+
+  /** Resolves unions and references, which may be cyclic. */
+  #variantsOf(schema: JsonSchema): readonly JsonSchema[] {
+    const all = new Set([schema]);
+    const variants: JsonSchema[] = [];
+    for (const one of all) {
+      const named = one.$ref && this.#schema.$defs?.[one.$ref.replace("#/$defs/", "")];
+      const parts = named ? [named] : (one.anyOf ?? one.oneOf);
+      if (parts === undefined) variants.push(one);
+      else for (const part of parts) all.add(part);
+    }
+    return variants;
   }
 }
 
@@ -51,9 +75,4 @@ function jsonSchemaOf(schema: object): JsonSchema {
     // The standard lets a library throw for a schema that JSON cannot describe.
     return {};
   }
-}
-
-function allows({ type, anyOf }: JsonSchema, wanted: string): boolean {
-  if (type === undefined) return anyOf?.some((one) => allows(one, wanted)) ?? true;
-  return [type].flat().some((one) => (one === "integer" ? "number" : one) === wanted);
 }

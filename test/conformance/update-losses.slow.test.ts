@@ -186,6 +186,28 @@ test("An update is refused if it would transform an untouched value again", asyn
   assert.equal(await storedText(kv), JSON.stringify({ ...lamp, name: "lamp" }));
 });
 
+test("An update is refused if it would transform a default again, but may store one", async () => {
+  const kv = openKv(":memory:");
+  let now = 0;
+  const fee = z.int().default(5);
+  const schema = z.object({ at: z.int().default(() => now++), fee: fee.transform((n) => n * 100) });
+  const items = kv.collection("c", schema, { storeParsed: false });
+  await items.put("k", {});
+  const again = items.update("k", (before) => before);
+  await assert.rejects(again, { ...INVALID, message: /transform fee again/u });
+  await items.update("k", (before) => ({ at: before?.at }));
+  assert.match(await storedText(kv), /^\{"at":\d+\}$/u);
+});
+
+test("An update takes a valid value that its schema converts into the fallback", async () => {
+  const kv = openKv(":memory:");
+  const language = z.string().trim().toLowerCase().catch("en");
+  const items = kv.collection("c", z.object({ n: z.coerce.number().catch(0), language }));
+  await kv.putJson("c/k", { n: "0", language: " EN" });
+  await items.update("k", (before) => before);
+  assert.equal(await storedText(kv), '{"n":0,"language":"en"}');
+});
+
 test("An update may return a text for an object if its schema reads one", async () => {
   const kv = openKv(":memory:");
   const words = z.string().transform((text) => text.split(" "));

@@ -59,7 +59,7 @@ test("a query with another type than its field is refused", async () => {
     () => untyped.count("byTeam", [], { end: 1 }),
     () => untyped.count("byNick", [true]),
   ])
-    await assert.rejects(query, { ...INVALID, message: /in the schema/u }, String(query));
+    await assert.rejects(query, { ...INVALID, message: /schema allows no/u }, String(query));
   assert.equal(await users.count("byNick", [null]), 0);
   const mixed = z.looseObject({ a: z.union([z.email(), z.int().nullable()]), b: z.unknown() });
   const items = kv.collection(
@@ -71,6 +71,26 @@ test("a query with another type than its field is refused", async () => {
   for (const a of ["no address", 0.5])
     assert.equal(await Object(items).count("all", [a, true, "c"]), 0);
   await assert.rejects(Object(items).count("all", [true]), INVALID);
+});
+
+test("indexes are also checked against unions and named schemas", async () => {
+  const zip = z.string().meta({ id: "Zip" });
+  const variants = [
+    z.object({ kind: z.literal("a"), zip }),
+    z.object({ kind: z.literal("b"), zip, floor: z.int() }),
+  ] as const;
+  const named = variants[1].meta({ id: "Place" });
+  for (const schema of [named, z.union(variants), z.discriminatedUnion("kind", variants)]) {
+    const kv = openKv(":memory:");
+    const placesBy = (...on: string[]) =>
+      kv.collection("places", schema, Object({ indexes: { by: { on, optional: true } } }));
+    assert.throws(() => placesBy("zpi"), INVALID);
+    const places = Object(placesBy("zip", "floor"));
+    await places.createIndexes();
+    assert.equal(await places.count("by", ["1", 2]), 0);
+    await assert.rejects(places.count("by", [1]), INVALID);
+    await assert.rejects(places.count("by", ["1", "2"]), INVALID);
+  }
 });
 
 test("an index on a field that the schema lacks is refused", () => {
