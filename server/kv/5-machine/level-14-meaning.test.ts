@@ -128,7 +128,7 @@ for (const [store, openStore] of Object.entries(STORES)) {
     const log = new RecordedLog(openStore, LEVEL_14);
     for (let at = 100; at < 400; at += 1) log.do(putOfItem(`users/${at}`, { email: at }));
     log.apply(declaring("mail", BY_MAIL));
-    assert.deepEqual(log.machine.reader.indexes[0]?.progress, { state: "building", next: "300" });
+    assert.deepEqual(log.machine.reader.indexes[0]?.progress, { state: "building", next: "228" });
     const result = log.do({ kind: "delete-range", start: "users/", end: "v", limit: 2_000 });
     assert.equal(result.kind === "deleted" && result.deleted, 61);
   });

@@ -47,8 +47,8 @@ export const FIXED_LIMITS = {
   valueBytesMax: LIMITS.shortValueBytesMax,
   /** The size of an element with its name, of a stream entry, or of a job. */
   elementBytesMax: LIMITS.shortValueBytesMax,
-  /** The items in one step of an index's build: about 3 ms in memory, and 30 ms with an engine. */
-  builtPerStep: 200,
+  /** The items in one step of an index's build: about 2 ms in memory, and 20 ms with an engine. */
+  builtPerStep: 128,
 } as const;
 
 export type CommandLimits = Readonly<Record<keyof typeof FIXED_LIMITS, number>>;

@@ -50,7 +50,7 @@ const STRING_LENGTH_MAX = 900;
 const ELEMENT_BYTES = 100;
 
 export class PlainIndexes {
-  builtPerStep = 200;
+  builtPerStep = 128;
   /** The upper bound for what indexes add to a snapshot. */
   writtenBytes = 0;
   readonly tally = new Tally();
