@@ -45,8 +45,9 @@ export function conversionsIn(
   function visitParts(stored: object, output: object, path: Path): boolean {
     const before = found.length;
     above.add(stored);
-    for (const name of namesIn(output))
-      visit(stored, name, Reflect.get(output, name), [...path, name]);
+    // A list has no absent items, and a test with one would make it longer.
+    const names = namesIn(output).slice(0, Array.isArray(stored) ? stored.length : undefined);
+    for (const name of names) visit(stored, name, Reflect.get(output, name), [...path, name]);
     above.delete(stored);
     const isChanged = found.slice(before).some((part) => part.stored !== undefined);
     return isChanged || namesIn(stored).some((name) => !Object.hasOwn(output, name));
