@@ -247,6 +247,15 @@ for (const [store, openStore] of Object.entries(STORES)) {
     assert.deepEqual([log.elements, other.hash], [0, hash]);
   });
 
+  test(`A build yields to a snapshot, but goes on in an idle log (${store})`, () => {
+    const log = new IndexedLog(openStore).fill("users", 2.5 * BUILT_PER_STEP);
+    log.apply(declaring("again", BY_MAIL));
+    const capture = log.machine.capture();
+    assert.equal(log.machine.nextDeadline(), log.time + 1_000);
+    capture.release();
+    assert.equal(log.machine.nextDeadline(), 0);
+  });
+
   test(`A build goes on from a snapshot, and ends although writes run ahead of it (${store})`, () => {
     const log = new IndexedLog(openStore).fill("users", 2.5 * BUILT_PER_STEP);
     log.apply(declaring("again", BY_MAIL));
