@@ -10,6 +10,8 @@ export interface Conversion {
   readonly output: unknown;
   /** Whether this is an object or a list that differs only in its parts. */
   readonly isParent: boolean;
+  /** Whether this is a list that the schema shortens. */
+  readonly dropsItems: boolean;
   /** Returns the schema's output here for another stored value, or undefined if it is refused. */
   readonly outputFor: (other: unknown) => Promise<{ readonly value: unknown } | undefined>;
 }
@@ -39,7 +41,8 @@ export function conversionsIn(
       return { value: path.reduce((value, part) => Object(value)[part], parsed.value) };
     };
     const place = JSON.stringify(path.map((part) => (typeof part === "string" ? part : 0)));
-    found.push({ path, place, stored, output, isParent, outputFor });
+    const dropsItems = isParent && Array.isArray(stored) && stored.length > Object(output).length;
+    found.push({ path, place, stored, output, isParent, dropsItems, outputFor });
   }
   /** Returns whether a part differs or is missing. One that is added, as a default, is no loss. */
   function visitParts(stored: object, output: object, path: Path): boolean {

@@ -1,12 +1,22 @@
-/**
- * With `storeParsed: false`, the function of an update gets a schema's output, and must return its
- * input. If both have one type, `{ ...item }` compiles, and each update would transform it again.
- */
+/** Keeps a schema's transforms from changing what the function of an update has not touched. */
 import { isSame } from "../encoding/difference.ts";
 import { InvalidArgumentError } from "../errors.ts";
 import type { Conversion } from "./collection-conversions.ts";
 import { type ItemUpdate, isRecord, type Path } from "./collection-fields.ts";
 
+/** A stored output passes its schema whole, so such items are those of another writer. */
+export function refuseDroppedItems(conversions: readonly Conversion[]): void {
+  const path = conversions.find(({ dropsItems }) => dropsItems)?.path;
+  if (path === undefined) return;
+  throw new InvalidArgumentError(
+    `the update would lose items of the stored ${path.join(".") || "list"}; extend the schema, or use put`,
+  );
+}
+
+/**
+ * With `storeParsed: false`, the function of an update gets a schema's output, and must return its
+ * input. If both have one type, `{ ...item }` compiles, and each update would transform it again.
+ */
 export async function refuseSecondTransform(
   conversions: readonly Conversion[],
   { stored, input }: Pick<ItemUpdate, "stored" | "input">,

@@ -70,9 +70,20 @@ test("every call that takes a delay refuses a date in its place", async () => {
     (forMs: number) => queue.pause({ forMs }),
   ];
   for (const call of calls) {
-    await assert.rejects(call(Date.UTC(2030, 0)), /looks like a date/u);
+    await assert.rejects(call(Date.UTC(2030, 0)), /(delay|for)Ms looks like a date/u);
     await call(100 * 365 * 86_400_000);
   }
+});
+
+test("a schedule refuses a next without a return, but not one that has no more dates", async () => {
+  const queue = kv.queue("q");
+  const dates: Date[] = [];
+  const forgetful = (after: Date): undefined => {
+    dates.push(after);
+  };
+  await assert.rejects(queue.schedule("a", 1, { next: forgetful }), /next returns nothing/u);
+  const over = await queue.schedule("a", 1, { next: (after) => dates.find((at) => at > after) });
+  await over.stop();
 });
 
 test("addMany names its limit", async () => {

@@ -199,6 +199,19 @@ test("An update is refused if it would transform a default again, but may store 
   assert.match(await storedText(kv), /^\{"at":\d+\}$/u);
 });
 
+test("An update is refused if its schema drops items of a stored list", async () => {
+  const kv = openKv(":memory:");
+  const known = z.array(z.literal("card").nullable().catch(null));
+  const schema = z.object({ n: z.int(), kinds: known.transform((all) => all.filter(Boolean)) });
+  const items = kv.collection("c", schema);
+  const touch = () => items.update("k", (before) => before && { ...before, n: 2 });
+  await kv.putJson("c/k", { n: 1, kinds: ["card", "sepa"] });
+  await assert.rejects(touch, { ...INVALID, message: /items of the stored kinds/u });
+  await items.put("k", { n: 1, kinds: ["card", null] });
+  await touch();
+  assert.equal(await storedText(kv), '{"n":2,"kinds":["card"]}');
+});
+
 test("An update takes a valid value that its schema converts into the fallback", async () => {
   const kv = openKv(":memory:");
   const language = z.string().trim().toLowerCase().catch("en");

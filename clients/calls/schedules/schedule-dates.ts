@@ -1,4 +1,5 @@
 /** Converts the options of a schedule to the function that gives its dates. */
+import { hasNoReturn } from "../../encoding/any-value.ts";
 import { inMs } from "../../encoding/request-options.ts";
 import { InvalidArgumentError } from "../../errors.ts";
 import type { ScheduleOptions } from "../../options.ts";
@@ -34,6 +35,8 @@ function dateAfter(
 ): number | undefined {
   for (let askedMs = afterMs; ; askedMs += QUARTER_HOUR_MS - ((askedMs + 1) % QUARTER_HOUR_MS)) {
     const date = next(new Date(askedMs)) ?? undefined;
+    if (date === undefined && hasNoReturn(next))
+      throw new InvalidArgumentError("next returns nothing; return a date, or null for the end");
     if (date === undefined) return undefined;
     // A promise is refused below, and its rejection must not end the process.
     Promise.resolve(date).catch(() => undefined);

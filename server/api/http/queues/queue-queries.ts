@@ -51,10 +51,7 @@ const VISIBILITY = {
   ),
   visibilityMs: inMilliseconds(1, LIMITS.ttlMsMax),
 };
-const delayMs = inMilliseconds(0, LIMITS.ttlMsMax).refine(
-  (ms = 0) => !isLikeDate(ms),
-  `The delay ${NOT_A_DATE}.`,
-);
+const delayMs = inMilliseconds(0, LIMITS.ttlMsMax).refine((ms = 0) => !isLikeDate(ms), NOT_A_DATE);
 const DELAY = {
   delay: duration("delay", 0, LIMITS.ttlMsMax).describe("Deliver only after this time: `5m`."),
   delayMs,
