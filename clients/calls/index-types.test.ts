@@ -26,7 +26,7 @@ const orders = kv.collection("orders", order, { indexes });
 
 test("only fields that are stored as their type says can be indexed", () => {
   // @ts-expect-error: no such field.
-  kv.collection("a", order, { indexes: { i: { on: ["stat"] } } });
+  assert.throws(() => kv.collection("a", order, { indexes: { i: { on: ["stat"] } } }), /stat/u);
   // @ts-expect-error: it may be absent.
   kv.collection("a", order, { indexes: { i: { on: ["coupon"] } } });
   // @ts-expect-error: a Date.

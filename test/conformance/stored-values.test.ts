@@ -91,7 +91,11 @@ test("A default is drawn once, and a stripped field is stored only with storePar
   const form = { name: " Ann ", password: "secret" };
   const users = kv.collection("users", user);
   await users.put("a", form);
-  await users.update("b", () => form);
+  await users.update("b", () => ({ name: form.name }));
+  await assert.rejects(
+    users.update("b", () => form),
+    refusal(/would not store the field password/u),
+  );
   await kv.collection("users", user, { storeParsed: false }).put("c", form);
   const stored = (await kv.list({ prefix: "users/" })).items.map(({ value }) => value);
   assert.deepEqual(stored, [{ id: 1, name: "Ann" }, { id: 2, name: "Ann" }, form]);
