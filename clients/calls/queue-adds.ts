@@ -65,7 +65,7 @@ export class QueueAdds {
     const options = ADD.check(given, "queue.addMany");
     const { transactionStepsMax } = LIMITS;
     if (!Array.isArray(values) || values.length > transactionStepsMax)
-      throw new InvalidArgumentError(`addMany takes a list of up to ${transactionStepsMax} jobs`);
+      throw new InvalidArgumentError(`addMany takes a list of at most ${transactionStepsMax} jobs`);
     const jobs = Array.from(values, (value) => encodeJob(value, this.#queue.serializer));
     return this.#addAll(jobs, options);
   }
