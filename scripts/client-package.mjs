@@ -46,7 +46,7 @@ await build({
 for (const name of ENTRIES) {
   for (const ending of ["sync.cjs", "d.cts"]) copy(`${name}.${ending}`);
   // This second copy of the client keeps its names, and lines that are short enough to be shown.
-  const compact = { minifyWhitespace: true, lineLimit: 100 };
+  const compact = { minifyWhitespace: true, lineLimit: 250 };
   const { code } = transformSync(readFileSync(join(built, `${name}.cjs`), "utf8"), compact);
   writeFileSync(join(home, "dist", `${name}.cjs`), code);
 }
