@@ -136,14 +136,14 @@ test("a pinned state does not see later writes", () => {
   assert.deepEqual(pieces, expected);
 });
 
-test("a snapshot step writes at most 200 records, or reads about a thousand", () => {
+test("a snapshot step writes at most 100 records, or reads about a thousand", () => {
   const machine = new KvStateMachine();
   const log = new LogWriter(machine);
   for (let n = 0; n < 5_000; n += 1) log.apply(put(String.fromCharCode(n >> 6, n & 63), bytes("")));
   const pieces = captureChunks(machine);
   assert.ok(pieces.length >= 5, `${pieces.length} pieces`);
   const steps = [...machine.capture().chunks()].length;
-  assert.ok(steps >= 25, `${steps} steps`);
+  assert.ok(steps >= 50, `${steps} steps`);
 });
 
 test("a capture is released with its last chunk, before the file is checked", () => {

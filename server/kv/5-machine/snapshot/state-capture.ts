@@ -242,9 +242,10 @@ export class KvStateCapture implements HeldState {
 
 /**
  * How many items are written in one step, and how many keys without a record at that revision are
- * skipped. On the disk engine, an old version of a record takes up to 0.1 ms.
+ * skipped. On the disk engine, an old version of a record takes up to 0.1 ms, and a record
+ * whose page is not in memory takes longer.
  */
-const STEP_ITEMS_MAX = 200;
+const STEP_ITEMS_MAX = 100;
 const UNCOUNTED = { version: HISTORY_VERSION, size: 0 } as const;
 
 /** Yields an empty chunk if there is nothing to write yet, so that the event loop still runs. */
