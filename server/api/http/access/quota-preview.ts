@@ -8,11 +8,13 @@ import {
   type ByteString,
   databaseOf,
   isEvictable,
+  isQueueKey,
   type KvRecord,
   nameOf,
   recordBytes,
   type Used,
 } from "../../../kv/index.ts";
+import { featuresAt } from "../../../platform/features.ts";
 import { STALE } from "../../../replica/outcome.ts";
 import type { Deps } from "../deps.ts";
 import { withPrefix } from "../keys/list-request.ts";
@@ -65,12 +67,17 @@ function measure(
   let start: ByteString | undefined = prefix;
   const countFrom = (first: ByteString): ByteString | undefined => {
     const page = gateway.reader.withCollections.list({ ...STEP, start: first, end: range.end });
+    const { hasProtectedQueueKeys } = featuresAt(gateway.reader.featureLevel);
     for (const { key, record } of page.items) {
-      const bytes =
-        record.collection?.bytes ?? recordBytes(nameOf(key).length, record.wholeLength ?? 0);
+      const { collection, expiresAt, wholeLength = 0 } = record;
+      const bytes = collection?.bytes ?? recordBytes(nameOf(key).length, wholeLength);
       sizes.keys += 1;
       sizes.bytes += bytes;
-      if (mayEvict(rules, key, record)) continue;
+      const isOfQueue =
+        hasProtectedQueueKeys &&
+        collection === undefined &&
+        isQueueKey(key, expiresAt, wholeLength);
+      if (!isOfQueue && mayEvict(rules, key, record)) continue;
       sizes.protectedKeys += 1;
       sizes.protectedBytes += bytes;
     }

@@ -61,7 +61,7 @@ test("A dry run says how many keys a quota would evict, and spares protected one
     );
   const preview = (limits: object) => send("PUT /v1/quotas?prefix=c/&dryRun", limits);
   const { id } = await send("POST /v1/leases", { ttl: "1h" });
-  const plain = ["c/1", "c/2", "c/3", "c/kept/1", "d"];
+  const plain = ["c/1", "c/2", "c/3", "c/kept/1", "c/jobs:schedule/daily", "d"];
   for (const key of [...plain, "c/4?ttl=1h", `c/5?lease=${id}`])
     await send(`PUT /v1/kv/${key}`, {});
   await send("POST /v1/queues/c/jobs", {});
@@ -70,16 +70,16 @@ test("A dry run says how many keys a quota would evict, and spares protected one
 
   const evict = "allkeys";
   assert.deepEqual(await preview({ keysMax: 1 }), { evictedKeys: 0 });
-  assert.deepEqual(await preview({ keysMax: 1, evict: "volatile" }), { evictedKeys: 1, keys: 8 });
+  assert.deepEqual(await preview({ keysMax: 1, evict: "volatile" }), { evictedKeys: 1, keys: 9 });
   const previews = async (bytes: number) => [
-    await preview({ keysMax: 8, bytesMax: bytes, evict }),
-    await preview({ keysMax: 6, evict }),
+    await preview({ keysMax: 9, bytesMax: bytes, evict }),
+    await preview({ keysMax: 7, evict }),
     await preview({ keysMax: 1, evict }),
     await preview({ bytesMax: bytes - 1, evict }),
   ];
   const expected = [
-    ...[0, 2, 5].map((evictedKeys) => ({ evictedKeys, keys: 8 })),
-    { evictedKeys: 1, keys: 8, isEstimate: true },
+    ...[0, 2, 5].map((evictedKeys) => ({ evictedKeys, keys: 9 })),
+    { evictedKeys: 1, keys: 9, isEstimate: true },
   ];
   assert.equal(gateway.reader.quotas.length, 1);
   // A quota with another policy is counted again; one with the same policy knows its figures.

@@ -9,8 +9,15 @@
  */
 
 import type { EvictionPolicy } from "../../../../clients/contract.ts";
+import type { Features } from "../../../platform/features.ts";
 import { TextSet } from "../../../platform/text-map.ts";
-import { type ByteRange, keyRangeOf, rangeOf, textOf } from "../../1-store/bytes/byte-range.ts";
+import {
+  type ByteRange,
+  keyRangeOf,
+  lengthOf,
+  rangeOf,
+  textOf,
+} from "../../1-store/bytes/byte-range.ts";
 import { nameOf } from "../../1-store/records/database.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import type { RecordStore, StoredRecord } from "../../1-store/records/record-store.ts";
@@ -18,6 +25,7 @@ import { bytesOfRecord } from "../../1-store/records/version.ts";
 import { prefixEnd } from "../../1-store/text/key.ts";
 import type { KeyStores } from "../collections/collections.ts";
 import { bytesOfCollection, headIn, recordsOf } from "../formats/head.ts";
+import { isQueueKey } from "./queue-keys.ts";
 import { isWithin, type Quota, quotasIn } from "./quota-record.ts";
 import type { SystemReader } from "./system-space.ts";
 
@@ -52,6 +60,7 @@ interface Rule {
   readonly prefix: ByteString;
   readonly start: ByteRange;
   readonly evict: EvictionPolicy | undefined;
+  readonly protectsQueueKeys: boolean;
 }
 
 /** A quota with its current usage. It is replaced whenever any quota changes. */
@@ -85,18 +94,21 @@ export class Usage {
   }
 
   get used(): readonly Used[] {
-    return this.#counted.map(({ start, rules, elements, protectedElements, ...used }) => used);
+    return this.#counted.map(
+      ({ start, rules, protectsQueueKeys, elements, protectedElements, ...used }) => used,
+    );
   }
 
   /** Reads the quotas again. Only the keys of a new quota, or of a changed policy, are counted. */
-  restart(system: SystemReader, records: Records, heads: Records): void {
+  restart(system: SystemReader, records: Records, heads: Records, features: Features): void {
     const quotas = quotasIn(system);
     const before = this.#counted;
     this.#counted = quotas.map((quota) => {
-      const counted = uncounted(quota, quotas);
+      const counted = uncounted(quota, quotas, features);
       const known = before.find(({ prefix }) => prefix === quota.prefix);
       if (known === undefined) return countedIn(counted, records, heads);
-      return recounted(known, { ...known, ...quota, rules: counted.rules }, records, heads);
+      const { rules, protectsQueueKeys } = counted;
+      return recounted(known, { ...known, ...quota, rules, protectsQueueKeys }, records, heads);
     });
     this.evicting = this.#counted.filter(({ evict }) => evict !== undefined);
   }
@@ -155,7 +167,7 @@ export function isExceeded({ bytesMax, keysMax }: Quota, { bytes, keys }: Size):
 
 /** Whether a quota must not evict this key of its own. */
 export function isProtected(
-  { rules }: LiveQuota,
+  { rules, protectsQueueKeys }: LiveQuota,
   key: ByteRange,
   record: StoredRecord,
   role: RecordRole,
@@ -164,7 +176,8 @@ export function isProtected(
   if (role === "head" && headIn(record.valueBytes).kind === "stream") return true;
   for (const { start, evict } of rules)
     if (!isEvictable(evict, record.expiresAt) && beginsWith(key, start)) return true;
-  return false;
+  if (!protectsQueueKeys || role === "head") return false;
+  return isQueueKey(textOf(key), record.expiresAt, lengthOf(record.valueBytes));
 }
 
 export function isEvictable(policy: EvictionPolicy | undefined, expiresAt: number): boolean {
@@ -233,12 +246,17 @@ function isBeyond(
   return isHeavy || (keysMax !== 0 && moreKeys > 0 && keys + moreKeys > keysMax);
 }
 
-function uncounted(quota: Quota, all: readonly Quota[]): Counted {
+function uncounted(quota: Quota, all: readonly Quota[], features: Features): Counted {
   const within = quota.evict === undefined ? NONE : all.filter((other) => isWithin(other, quota));
-  const rules = within.map(({ prefix, evict }) => ({ prefix, start: rangeOf(prefix), evict }));
-  const start = rangeOf(quota.prefix);
+  const ruleOf = ({ prefix, evict }: Quota): Rule => ({
+    prefix,
+    start: rangeOf(prefix),
+    evict,
+    protectsQueueKeys: features.hasProtectedQueueKeys,
+  });
+  const rules = within.map(ruleOf);
   const nothingProtected = { protectedBytes: 0, protectedKeys: 0, protectedElements: 0 };
-  return { ...quota, start, rules, bytes: 0, keys: 0, elements: 0, ...nothingProtected };
+  return { ...quota, ...ruleOf(quota), rules, bytes: 0, keys: 0, elements: 0, ...nothingProtected };
 }
 
 function scanAll(store: Records, prefix: ByteString, visit: (record: StoredRecord) => void): void {
@@ -274,7 +292,11 @@ function recounted(old: LiveQuota, quota: Counted, records: Records, heads: Reco
 }
 
 function isSameRule(one: Rule, other: Rule): boolean {
-  return one.prefix === other.prefix && one.evict === other.evict;
+  return (
+    one.prefix === other.prefix &&
+    one.evict === other.evict &&
+    one.protectsQueueKeys === other.protectsQueueKeys
+  );
 }
 
 function countedIn(quota: Counted, records: Records, heads: Records): Counted {

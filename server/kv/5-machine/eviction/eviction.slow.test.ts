@@ -20,6 +20,7 @@ import {
 import { quotaToName, quotaToValue } from "../../3-execution/system/quota-record.ts";
 import { ratioOf, ratioOfLru, zipfTrace } from "../../testing/cache-trace.ts";
 import { captureChunks, LogWriter, restoreFrom } from "../../testing/entries.ts";
+import { LEVEL_13, LEVEL_14 } from "../../testing/levels.ts";
 import { KvStateMachine } from "../kv-state-machine.ts";
 import { mixed, UseTable } from "./use-table.ts";
 
@@ -158,6 +159,35 @@ for (const [name, openStore] of Object.entries(STORES)) {
     assert.deepEqual(restored.reader.quotas, cache.machine.reader.quotas);
   });
 
+  test(`${name}: from level 14 on, the keys of addOnce and of schedules are not evicted`, () => {
+    const cursor = JSON.stringify({
+      after: Number.MAX_SAFE_INTEGER,
+      next: Number.MAX_SAFE_INTEGER,
+    });
+    const kept = ["q:once/a", "q:schedule/a"];
+    for (const level of [LEVEL_13, LEVEL_14]) {
+      const cache = new Cache(openStore, LEVEL_13);
+      cache.put("q:once/a", HOUR, "");
+      cache.put("q:schedule/a", { kind: "none" }, cursor);
+      // A cache may have keys with such names, which must not fill the cache for ever.
+      cache.put("page:once/a", HOUR, "<p>");
+      cache.put("page:once/b", { kind: "none" }, "");
+      cache.put("page:schedule/a", HOUR, "<p>");
+      cache.put("page:schedule/b", { kind: "none" }, "<p>".repeat(30));
+      cache.addMember("set:schedule/a", "a");
+      cache.quota("", { keysMax: 1, evict: "allkeys" });
+      cache.raiseLevel(level);
+      const restored = new KvStateMachine();
+      restoreFrom(restored, captureChunks(cache.machine));
+      assert.deepEqual(restored.reader.quotas, cache.machine.reader.quotas);
+
+      cache.name([...kept, ...cache.keys().filter((key) => !kept.includes(key))]);
+      assert.deepEqual(cache.keys(), level === LEVEL_14 ? kept : ["set:schedule/a"]);
+      assert.equal(cache.evict(), 0);
+      assert.equal(cache.put("new"), level === LEVEL_14 ? "over-quota" : "done");
+    }
+  });
+
   test(`${name}: a lowered quota evicts values and collections down to its limit`, () => {
     const cache = new Cache(openStore);
     const prefix = keyIn(2, "");
@@ -178,7 +208,8 @@ for (const [name, openStore] of Object.entries(STORES)) {
       items[random.below(items.length)] as Item;
     const cache = new Cache(openStore);
     const lease = cache.lease();
-    const anyKey = (): string => pick("", "a", "ab", "b", keyIn(1, "a")) + random.below(4);
+    const anyKey = (): string =>
+      pick("", "a", "ab", "b", "a:schedule/", keyIn(1, "a")) + random.below(4);
     const limits = () => ({ keysMax: 1 + random.below(9), evict: pick(...POLICIES) });
     const steps = [
       () => cache.quota(pick("", "a", "ab", keyIn(1, "")), pick(undefined, limits(), limits())),
@@ -197,6 +228,7 @@ for (const [name, openStore] of Object.entries(STORES)) {
       () => cache.evict(),
     ];
     for (let round = 0; round < 20; round += 1) {
+      if (round === 10) cache.raiseLevel(LEVEL_14);
       for (let step = 0; step < 40; step += 1) pick(...steps)();
       const restored = new KvStateMachine();
       restoreFrom(restored, captureChunks(cache.machine));

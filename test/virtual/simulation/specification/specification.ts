@@ -11,7 +11,7 @@ import type { Run } from "../../../../server/kv/2-commands/command/operation.ts"
 import type { SessionLimits } from "../../../../server/kv/3-execution/sessions/sessions.ts";
 import { ANSWER_BYTES_MAX } from "../../../../server/kv/3-execution/sessions/whole-answer.ts";
 import type { KvReader, KvRecord, KvResult, SessionStamp } from "../../../../server/kv/index.ts";
-import { LEVEL_13 } from "../../../../server/kv/testing/levels.ts";
+import { LEVEL_13, LEVEL_14 } from "../../../../server/kv/testing/levels.ts";
 import { promised, require } from "../checks/violation.ts";
 import type { Tally } from "../tally.ts";
 import { bodyOf, type Intent, jsonOf } from "../workload/operation.ts";
@@ -233,6 +233,7 @@ export class Specification {
 
   /** Begins an entry with this stamp. Returns the number of records that expire with it. */
   begin({ time, level, leasesEndBy = time, sparesFields = false, pausedMs = 0 }: Moment): number {
+    this.#system.protectsQueueKeys = level >= LEVEL_14;
     this.#pause(pausedMs - this.#pausedMs);
     this.#expire(time);
     const revision = this.revision + 1;

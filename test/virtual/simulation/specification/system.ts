@@ -22,6 +22,7 @@ const QUOTA = "quota/";
 
 export class PlainSystem {
   evicted = 0;
+  protectsQueueKeys = false;
   readonly #versions: Versions;
   readonly #notes = new Map<string, Noted>();
 
@@ -98,6 +99,11 @@ export class PlainSystem {
   #mayEvict(quota: PlainQuota, key: string): boolean {
     const record = this.#versions.find(key);
     if (record === undefined || record.lease !== 0 || !key.startsWith(quota.prefix)) return false;
+    const isOfQueue =
+      record.expiresAt > 0
+        ? key.includes(":once/") && record.value === ""
+        : key.includes(":schedule/") && record.value.length <= 64;
+    if (isOfQueue && this.protectsQueueKeys) return false;
     return this.#quotas
       .filter(({ prefix }) => key.startsWith(prefix) && prefix.length >= quota.prefix.length)
       .every(

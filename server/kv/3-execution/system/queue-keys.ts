@@ -1,0 +1,15 @@
+/**
+ * Recognises the keys of `addOnce` and of schedules. Clients write them as plain keys, but they
+ * belong to a queue: without them, a job is added twice, or never again.
+ */
+import type { ByteString } from "../../1-store/records/record.ts";
+
+/** A schedule's value has two dates, in at most 50 bytes. */
+const SCHEDULE_BYTES_MAX = 64;
+
+/** A cache may have keys with such names, too, so the expiry and the value's length must fit. */
+export function isQueueKey(key: ByteString, expiresAt: number, valueLength: number): boolean {
+  return expiresAt === 0
+    ? valueLength <= SCHEDULE_BYTES_MAX && key.includes(":schedule/")
+    : valueLength === 0 && key.includes(":once/");
+}
