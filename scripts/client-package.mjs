@@ -45,15 +45,21 @@ await build({
 });
 for (const name of ENTRIES) {
   for (const ending of ["sync.cjs", "d.cts"]) copy(`${name}.${ending}`);
-  // This second copy of the client keeps its names, and lines that are short enough to be shown.
-  const compact = { minifyWhitespace: true, lineLimit: 250 };
-  const { code } = transformSync(readFileSync(join(built, `${name}.cjs`), "utf8"), compact);
-  writeFileSync(join(home, "dist", `${name}.cjs`), code);
+  writeFileSync(join(home, "dist", `${name}.cjs`), compacted(`${name}.cjs`));
 }
 copyDeclarations();
 copyFileSync(join(root, "LICENSE"), join(home, "LICENSE"));
 writeFileSync(join(home, "README.md"), README);
 writeFileSync(join(home, "package.json"), `${JSON.stringify(manifest(), undefined, 2)}\n`);
+
+/** This second copy of the client keeps its names, and lines that are short enough to be shown. */
+function compacted(path) {
+  // Node.js finds the exports' names in the last statement, which is dead code to the minifier.
+  // publint recognises CommonJS by `module.exports` only after white space.
+  const [body, names] = readFileSync(join(built, path), "utf8").split("\n0 && (");
+  const options = { minifyWhitespace: true, minifySyntax: true, lineLimit: 100 };
+  return `${transformSync(body, options).code}0 && (\n${names}`;
+}
 
 function copy(path) {
   mkdirSync(dirname(join(home, "dist", path)), { recursive: true });
