@@ -76,7 +76,7 @@ function measure(
       const isOfQueue =
         hasProtectedQueueKeys &&
         collection === undefined &&
-        isQueueKey(key, expiresAt, wholeLength);
+        isQueueKey(key, expiresAt, wholeLength, () => String(gateway.reader.get(key)?.value));
       if (!isOfQueue && mayEvict(rules, key, record)) continue;
       sizes.protectedKeys += 1;
       sizes.protectedBytes += bytes;

@@ -61,10 +61,11 @@ test("A dry run says how many keys a quota would evict, and spares protected one
     );
   const preview = (limits: object) => send("PUT /v1/quotas?prefix=c/&dryRun", limits);
   const { id } = await send("POST /v1/leases", { ttl: "1h" });
-  const plain = ["c/1", "c/2", "c/3", "c/kept/1", "c/jobs:schedule/daily", "d"];
+  const plain = ["c/1", "c/2", "c/3", "c/kept/1", "d"];
   for (const key of [...plain, "c/4?ttl=1h", `c/5?lease=${id}`])
     await send(`PUT /v1/kv/${key}`, {});
   await send("POST /v1/queues/c/jobs", {});
+  await send("PUT /v1/kv/c/jobs:schedule/daily", { after: 1 });
   await send("POST /v1/collections/c/set", { type: "set", add: [{ name: "a" }] });
   await send("PUT /v1/quotas?prefix=c/kept/", { keysMax: 9 });
 

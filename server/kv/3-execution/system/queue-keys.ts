@@ -4,12 +4,17 @@
  */
 import type { ByteString } from "../../1-store/records/record.ts";
 
-/** A schedule's value has two dates, in at most 50 bytes. */
+/** A schedule's value has two dates, in at most 50 bytes. A longer value is not read. */
 const SCHEDULE_BYTES_MAX = 64;
 
-/** A cache may have keys with such names, too, so the expiry and the value's length must fit. */
-export function isQueueKey(key: ByteString, expiresAt: number, valueLength: number): boolean {
-  return expiresAt === 0
-    ? valueLength <= SCHEDULE_BYTES_MAX && key.includes(":schedule/")
-    : valueLength === 0 && key.includes(":once/");
+/** A cache may have keys with such names, too, so the expiry and the value must also fit. */
+export function isQueueKey(
+  key: ByteString,
+  expiresAt: number,
+  valueLength: number,
+  readValue: () => ByteString,
+): boolean {
+  if (expiresAt !== 0) return valueLength === 0 && key.includes(":once/");
+  if (valueLength > SCHEDULE_BYTES_MAX || !key.includes(":schedule/")) return false;
+  return readValue().startsWith('{"after":');
 }

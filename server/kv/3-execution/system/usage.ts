@@ -177,7 +177,8 @@ export function isProtected(
   for (const { start, evict } of rules)
     if (!isEvictable(evict, record.expiresAt) && beginsWith(key, start)) return true;
   if (!protectsQueueKeys || role === "head") return false;
-  return isQueueKey(textOf(key), record.expiresAt, lengthOf(record.valueBytes));
+  const { expiresAt, valueBytes } = record;
+  return isQueueKey(textOf(key), expiresAt, lengthOf(valueBytes), () => textOf(valueBytes));
 }
 
 export function isEvictable(policy: EvictionPolicy | undefined, expiresAt: number): boolean {

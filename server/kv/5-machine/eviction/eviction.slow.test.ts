@@ -173,7 +173,8 @@ for (const [name, openStore] of Object.entries(STORES)) {
       cache.put("page:once/a", HOUR, "<p>");
       cache.put("page:once/b", { kind: "none" }, "");
       cache.put("page:schedule/a", HOUR, "<p>");
-      cache.put("page:schedule/b", { kind: "none" }, "<p>".repeat(30));
+      cache.put("page:schedule/b", { kind: "none" }, cursor.repeat(2));
+      cache.put("page:schedule/c", { kind: "none" }, "<p>");
       cache.addMember("set:schedule/a", "a");
       cache.quota("", { keysMax: 1, evict: "allkeys" });
       cache.raiseLevel(level);
@@ -213,7 +214,12 @@ for (const [name, openStore] of Object.entries(STORES)) {
     const limits = () => ({ keysMax: 1 + random.below(9), evict: pick(...POLICIES) });
     const steps = [
       () => cache.quota(pick("", "a", "ab", keyIn(1, "")), pick(undefined, limits(), limits())),
-      () => cache.put(anyKey(), pick<Expiry>(HOUR, lease, { kind: "none" }, { kind: "keep" })),
+      () =>
+        cache.put(
+          anyKey(),
+          pick<Expiry>(HOUR, lease, { kind: "none" }, { kind: "keep" }),
+          pick("v", '{"after":1}'),
+        ),
       () => cache.addMember(anyKey(), `${random.below(9)}`),
       () => cache.addEntry(anyKey()),
       () => cache.do({ kind: "rename", key: anyKey(), to: anyKey(), isReplacing: true }),

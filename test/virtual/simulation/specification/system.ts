@@ -102,7 +102,9 @@ export class PlainSystem {
     const isOfQueue =
       record.expiresAt > 0
         ? key.includes(":once/") && record.value === ""
-        : key.includes(":schedule/") && record.value.length <= 64;
+        : key.includes(":schedule/") &&
+          record.value.length <= 64 &&
+          String(record.value).startsWith('{"after":');
     if (isOfQueue && this.protectsQueueKeys) return false;
     return this.#quotas
       .filter(({ prefix }) => key.startsWith(prefix) && prefix.length >= quota.prefix.length)

@@ -17,6 +17,7 @@ const UNDER_WAY_MAX = 6;
 const CACHE = "cache ";
 const NARROWER = "cache kept ";
 const OF_QUEUE = [`${CACHE}q:once/`, `${CACHE}q:schedule/`] as const;
+const QUEUE_VALUES = ["", '{"after":1}'] as const;
 /** The last of these lies just outside the quotas. */
 const PREFIXES = [CACHE, CACHE, CACHE, CACHE, ...OF_QUEUE, NARROWER, "cache"] as const;
 const POLICIES = ["allkeys", "allkeys", "volatile", ""] as const;
@@ -75,7 +76,9 @@ export class CacheClient implements Client {
   #put(key: string): Intent {
     const ttlMs = pick(this.#random, [0, 500, 60_000, 60_000]);
     const expiry = ttlMs === 0 ? ({ kind: "none" } as const) : ({ kind: "ttl", ttlMs } as const);
-    const value = chance(this.#random, 0.2) ? "" : "v".repeat(this.#random.below(200));
+    const value = chance(this.#random, 0.3)
+      ? pick(this.#random, QUEUE_VALUES)
+      : "v".repeat(this.#random.below(200));
     const always = { condition: { kind: "none" }, wantPrevious: false } as const;
     const operation = { kind: "put", key, value, type: "text", expiry, ...always } as const;
     return { kind: "operation", operation, stamp: undefined };
