@@ -17,8 +17,19 @@ interface JsonSchema {
   readonly additionalProperties?: unknown;
 }
 
-/** The second is an option of zod, without which one `Date` would hide all fields. */
-const OPTIONS = { target: "draft-2020-12", libraryOptions: { unrepresentable: "any" } };
+interface ZodConversion {
+  readonly zodSchema: { readonly type?: string };
+  readonly jsonSchema: { type?: string };
+}
+
+/** Without these options of zod, one `Date` would hide all fields. A date is stored as a string. */
+const libraryOptions = {
+  unrepresentable: "any",
+  override: ({ zodSchema, jsonSchema }: ZodConversion): void => {
+    if (zodSchema.type === "date") jsonSchema.type = "string";
+  },
+};
+const OPTIONS = { target: "draft-2020-12", libraryOptions };
 /** A program may make its collection for each request. */
 const converted = new WeakMap<object, JsonSchema>();
 

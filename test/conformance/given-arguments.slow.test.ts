@@ -1,7 +1,7 @@
 /** The client ignores nothing that a caller has given: a database, a bound, a condition, a name. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { KvClient } from "../../clients/index.ts";
+import type { KvClient, Transaction } from "../../clients/index.ts";
 import { openKv } from "../../server/node/embed/memory/memory.ts";
 
 const INVALID = { code: "INVALID_ARGUMENT", outcome: "not_applied" };
@@ -188,4 +188,59 @@ test("The types take a number as an id and as a name", async () => {
   assert.equal((await kv.queues())[0]?.key, "17");
   assert.equal(await kv.lock(17, ({ name }) => name), "17");
   await (await kv.elect(17)).release();
+});
+
+test("No step of a transaction ignores a further argument, such as a second key", () => {
+  const kv = openKv(":memory:");
+  const items = kv.collection("c");
+  const steps: Readonly<Record<Exclude<keyof Transaction, "commit">, readonly unknown[]>> = {
+    ifAbsent: ["k"],
+    ifExists: ["k"],
+    ifRevision: ["k", 1],
+    ifItem: [items, "k", undefined],
+    ifUnchanged: [{ prefix: "k" }, 1],
+    if: ["k", "value", "=", "v"],
+    else: [],
+    put: ["k", "v"],
+    putJson: ["k", 1],
+    putItem: [items, "k", 1],
+    deleteItem: [items, "k"],
+    get: ["k"],
+    delete: ["k"],
+    deleteRange: [{ prefix: "k" }],
+    range: [{ prefix: "k" }, 1],
+    add: ["k", 1],
+    append: ["k", "v"],
+    enqueue: ["q", 1],
+    acknowledge: ["q", "1-1.1"],
+  };
+  for (const [name, valid] of Object.entries(steps)) {
+    Object(kv.txn())[name](...valid);
+    for (const more of ["other", ["other"], () => {}, { reverse: true }])
+      assert.throws(() => Object(kv.txn())[name](...valid, more), INVALID, `${name}, ${more}`);
+  }
+});
+
+test("A batch refuses an entry that is no pair, and writes nothing", async () => {
+  const kv = openKv(":memory:");
+  for (const entry of [["b", "1", { ttl: "1s" }], ["put", "b", "1"], ["b"]])
+    await assert.rejects(kv.batch([["a", "1"], entry as never]), INVALID, String(entry));
+  assert.equal(await kv.count(), 0);
+});
+
+test("ifItem refuses the item of another id, which may have the same revision", async () => {
+  const kv = openKv(":memory:");
+  const items = kv.collection("c");
+  await kv.txn().putItem(items, 1, "a").putItem(items, 2, "b").commit();
+  const first = await items.get(1);
+  assert.throws(() => kv.txn().ifItem(items, 2, first), { ...INVALID, message: /"1"/u });
+  assert.equal((await kv.txn().ifItem(items, 1, first).commit()).succeeded, true);
+});
+
+test("The error for a secret in place of a token's id does not repeat the secret", async () => {
+  const { admin } = openKv(":memory:");
+  await assert.rejects(admin.revokeToken("rkv_secret" as never), {
+    ...INVALID,
+    message: /^(?!.*rkv_secret).*its id/u,
+  });
 });

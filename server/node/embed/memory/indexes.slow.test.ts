@@ -93,6 +93,18 @@ test("indexes are also checked against unions and named schemas", async () => {
   }
 });
 
+test("a query refuses a number for a date, which is stored as a string", async () => {
+  const schema = z.object({ at: z.coerce.date(), until: z.coerce.date().nullable() });
+  const indexes = Object({ by: { on: ["at", "until"] } });
+  const events = Object(openKv(":memory:").collection("events", schema, { indexes }));
+  await events.createIndexes();
+  const at = new Date();
+  await events.put("a", { at, until: at });
+  await assert.rejects(events.count("by", [], { start: 0 }), INVALID);
+  await assert.rejects(events.count("by", [at.toISOString(), at.getTime()]), INVALID);
+  assert.equal(await events.count("by", [at.toISOString(), at.toISOString()]), 1);
+});
+
 test("an index on a field that the schema lacks is refused", () => {
   const misspelt = Object({ byMail: { on: ["mail"], unique: true, optional: true } });
   assert.throws(() => openKv(":memory:").collection("users", user, { indexes: misspelt }), {
