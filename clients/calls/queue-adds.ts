@@ -114,7 +114,8 @@ export class QueueAdds {
     const { caller, name } = this.#queue;
     return caller.keepOpen((send) =>
       traced(write, caller.database, async (onTry) => {
-        const jobs = steps && { steps, listeners: onTry === undefined ? [] : [onTry] };
+        const listeners = onTry === undefined ? [] : [onTry];
+        const jobs = steps !== undefined && caller.isBatching ? { steps, listeners } : undefined;
         const sendAlone = async (own: GuardedOptions) =>
           resultsIn((await send({ ...write, onTry }, own)).body);
         if (options.group === undefined)

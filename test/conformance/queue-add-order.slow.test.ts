@@ -23,20 +23,17 @@ function connect(
   options: Partial<KvClientOptions> = {},
 ) {
   const requests: Sent[] = [];
-  const client: ObservedClient = new ObservedClient(
-    { batch: false, ...options },
-    () => (url, init) => {
-      const { method, headers, body, signal } = init;
-      const deliver = () => client.store.fetch(url, { method, headers, body });
-      if (method === "GET" || url.includes("/sessions")) return deliver();
-      const sent = { text: `${url} ${body}`, token: headers["authorization"], deliver };
-      requests.push(sent);
-      return new Promise((resolve, reject) => {
-        signal.addEventListener("abort", () => reject(signal.reason));
-        network(sent, client).then(resolve, reject);
-      });
-    },
-  );
+  const client: ObservedClient = new ObservedClient(options, () => (url, init) => {
+    const { method, headers, body, signal } = init;
+    const deliver = () => client.store.fetch(url, { method, headers, body });
+    if (method === "GET" || url.includes("/sessions")) return deliver();
+    const sent = { text: `${url} ${body}`, token: headers["authorization"], deliver };
+    requests.push(sent);
+    return new Promise((resolve, reject) => {
+      signal.addEventListener("abort", () => reject(signal.reason));
+      network(sent, client).then(resolve, reject);
+    });
+  });
   const stored = async (): Promise<readonly unknown[]> => {
     const values: unknown[] = [];
     for (;;) {
@@ -88,7 +85,9 @@ test("adds that wait share the next request, and only their own group waits", as
     if (text.includes("slow")) await network.sleep(500);
     return deliver();
   });
-  const calls: Promise<unknown>[] = [queue.add("slow", GROUP), kv.queue("q").add("slow too")];
+  const calls: Promise<unknown>[] = [queue.add("slow", GROUP)];
+  await client.pass(1);
+  calls.push(kv.queue("q").add("slow too"));
   for (let n = 0; n < 5; n += 1) {
     await client.pass(1);
     calls.push(kv.queue("q").add(n, GROUP), queue.addMany([n], { ...GROUP, delay: "1s" }));
@@ -171,5 +170,31 @@ test("only adds with the same token share a request", async () => {
     requests.map(({ token, text }) => `${token}: ${text.match(/of \w+/gu)}`),
     ["Bearer ann: of ann,of ann", "Bearer bob: of bob,of bob"],
   );
+  tenant.disable();
+});
+
+test("no add is sent with another caller's token, or with its headers", async () => {
+  const tenant = new AsyncLocalStorage<string>();
+  const token = (): string => tenant.getStore() ?? "none";
+  for (const options of [{ token }, { batch: false }]) {
+    for (const groups of [[], ["a", "b"], ["a", "a"]]) {
+      const sent: string[] = [];
+      const network: Network = (request) => {
+        sent.push(
+          `${request.token?.slice("Bearer ".length) ?? token()}: ${request.text.match(/of \w+/gu)}`,
+        );
+        return request.deliver();
+      };
+      const { queue, settle } = connect(network, options);
+      const add = (name: string, at: number) =>
+        tenant.run(name, () => queue.add(`of ${name}`, groups[at] ? { group: groups[at] } : {}));
+      await settle(Promise.all(["ann", "bob"].map(add)));
+      assert.deepEqual(
+        sent.toSorted((one, other) => one.localeCompare(other)),
+        ["ann: of ann", "bob: of bob"],
+        `${Object.keys(options)} ${groups}`,
+      );
+    }
+  }
   tenant.disable();
 });

@@ -228,7 +228,9 @@ describe("the adds of one tick", () => {
     const paths: string[] = [];
     const fetch: Fetch = async (url, { method, headers, body }) => {
       const { pathname } = new URL(url);
-      if (/txn|queues/u.test(pathname)) paths.push(pathname);
+      // The body of a batch names the paths of its calls.
+      const named = pathname === "/v1/batch" ? await new Response(body).text() : pathname;
+      paths.push(...(named.match(/\/v1\/(?:txn|queues\/q)/gu) ?? []));
       if (fault === undefined || pathname !== "/v1/txn")
         return kv.fetch(`http://localhost${pathname}`, { method, headers, body });
       if (fault === "lost answer" && paths.length === 1)
@@ -243,7 +245,7 @@ describe("the adds of one tick", () => {
       const real = await kv.fetch("http://localhost/v1/kv/absent");
       return Response.json({ error }, { status: 507, headers: real.headers });
     };
-    const client = new KvClient({ endpoints: "n1:8001", fetch, batch: false });
+    const client = new KvClient({ endpoints: "n1:8001", fetch });
     return { client, queue: client.queue("q"), paths };
   }
 
