@@ -74,13 +74,17 @@ test("a handler that returns unfinished work fails its job", async () => {
   const handlers: readonly ((txn: Transaction) => unknown)[] = [
     () => [1, 2].map(async (n) => n),
     () => kv.txn().add("sum", 1),
+    () => () => kv.counter("sum").add(),
     (txn) => txn.add("sum", 1),
     () => Promise.all([1, 2].map(async (n) => n)),
   ];
   await queue.addMany([...handlers.keys()]);
   await queue.work((job, _signal, txn) => handlers[Number(job.value)]?.(txn), { onError() {} });
   await kv.advance(1_000);
-  assert.match((await deadErrors(queue)).join("\n"), /^.*Promise\.all.*\n.*commit.*$/u);
+  assert.match(
+    (await deadErrors(queue)).join("\n"),
+    /^.*Promise\.all.*\n.*commit.*\n.*a function.*$/u,
+  );
   assert.equal(await kv.counter("sum").get(), 1);
 });
 
