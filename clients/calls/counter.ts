@@ -2,6 +2,7 @@
  * A number that many clients can increase at once. No addition is lost, and none is applied twice.
  */
 
+import { limitArguments } from "../encoding/argument-count.ts";
 import { copyOfKey, type Key } from "../encoding/key.ts";
 import { UnexpectedResponseError } from "../errors.ts";
 import type { GuardedOptions, ReadOptions } from "../options.ts";
@@ -32,6 +33,11 @@ export class Counter {
     return entry === undefined ? 0 : toNumber(entry.value, "not_applied");
   }
 }
+
+limitArguments(Counter.prototype, {
+  1: ["get"],
+  2: ["add"],
+});
 
 /** A counter has 64 bits, and a JavaScript number 53. `kv.txn().add()` returns all digits. */
 function toNumber(stored: unknown, outcome: "applied" | "not_applied"): number {

@@ -1,8 +1,9 @@
 /** The client ignores nothing that a caller has given: a database, a bound, a condition, a name. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { KvClient, Transaction } from "../../clients/index.ts";
+import type { KvClient } from "../../clients/index.ts";
 import { openKv } from "../../server/node/embed/memory/memory.ts";
+import { OWNERS, ROWS } from "./every-call.ts";
 
 const INVALID = { code: "INVALID_ARGUMENT", outcome: "not_applied" };
 
@@ -190,35 +191,27 @@ test("The types take a number as an id and as a name", async () => {
   await (await kv.elect(17)).release();
 });
 
-test("No step of a transaction ignores a further argument, such as a second key", () => {
+test("No method ignores a surplus argument, such as a second key or further options", async () => {
   const kv = openKv(":memory:");
-  const items = kv.collection("c");
-  const steps: Readonly<Record<Exclude<keyof Transaction, "commit">, readonly unknown[]>> = {
-    ifAbsent: ["k"],
-    ifExists: ["k"],
-    ifRevision: ["k", 1],
-    ifItem: [items, "k", undefined],
-    ifUnchanged: [{ prefix: "k" }, 1],
-    if: ["k", "value", "=", "v"],
-    else: [],
-    put: ["k", "v"],
-    putJson: ["k", 1],
-    putItem: [items, "k", 1],
-    deleteItem: [items, "k"],
-    get: ["k"],
-    delete: ["k"],
-    deleteRange: [{ prefix: "k" }],
-    range: [{ prefix: "k" }, 1],
-    add: ["k", 1],
-    append: ["k", "v"],
-    enqueue: ["q", 1],
-    acknowledge: ["q", "1-1.1"],
-  };
-  for (const [name, valid] of Object.entries(steps)) {
-    Object(kv.txn())[name](...valid);
-    for (const more of ["other", ["other"], () => {}, { reverse: true }])
-      assert.throws(() => Object(kv.txn())[name](...valid, more), INVALID, `${name}, ${more}`);
+  /** Their rows leave out the last parameter. */
+  const shorter = /^txn\.(?:range|delete)$/u;
+  const ignoring: string[] = [];
+  for (const [name, rows] of Object.entries(ROWS)) {
+    const [owner = "", method = ""] = name.split(".");
+    // Methods that end something may be handlers of events, which pass arguments.
+    if (/^(?:lock|lease|job|worker|schedule)\.|close|Symbol/u.test(name)) continue;
+    const [row] = [rows].flat().sort((one, other) => other.args.length - one.args.length);
+    const target = Object((row?.owner ?? OWNERS[owner])?.(kv));
+    const args = [...(row?.args ?? []), ...(shorter.test(name) ? [undefined] : [])];
+    try {
+      await target[method](...args, { ifAbsent: true });
+      ignoring.push(name);
+    } catch (error) {
+      if (Object(error).code !== INVALID.code) ignoring.push(name);
+    }
   }
+  assert.deepEqual(ignoring, []);
+  assert.equal((await Object(kv).put("k", "v", {}, undefined)).ok, true);
 });
 
 test("A batch refuses an entry that is no pair, and writes nothing", async () => {

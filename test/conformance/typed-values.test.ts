@@ -30,7 +30,7 @@ test("A transaction changes items only while they are as they were read", async 
       .putItem(accounts, "failed", { cents: 0 })
       .commit();
   assert.equal((await move(undefined, undefined)).succeeded, false);
-  assert.equal((await move(ann, ann)).succeeded, false);
+  assert.equal((await move(ann, ann && { ...ann, id: "bob" })).succeeded, false);
   const moved = await move(ann, await accounts.get("bob"));
   assert.ok(moved.succeeded);
   assert.deepEqual([moved.results[0], moved.results[1].version], [1, 1]);

@@ -88,6 +88,7 @@ test("the command line creates, lists, queries and drops an index", async () => 
   assert.deepEqual([code, message.includes('"o/1"')], [3, true]);
   const wrong = ["create by o/", "drop by more", "list --unique", "query by --start null", "make"];
   for (const line of wrong) assert.equal((await index(line))[0], 2, line);
+  assert.equal((await index("create both o/ zip,n --unique --optional"))[0], 2);
   assert.deepEqual(await index("drop by"), [0, "", ""]);
   assert.equal((await index("query by"))[0], 3);
 });
