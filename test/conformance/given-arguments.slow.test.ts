@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { KvClient } from "../../clients/index.ts";
 import { openKv } from "../../server/node/embed/memory/memory.ts";
-import { OWNERS, ROWS } from "./every-call.ts";
+import { finished, OWNERS, ROWS } from "./every-call.ts";
 
 const INVALID = { code: "INVALID_ARGUMENT", outcome: "not_applied" };
 
@@ -212,6 +212,46 @@ test("No method ignores a surplus argument, such as a second key or further opti
   }
   assert.deepEqual(ignoring, []);
   assert.equal((await Object(kv).put("k", "v", {}, undefined)).ok, true);
+});
+
+test("No method takes a number or an error for its options", async () => {
+  const ignoring: string[] = [];
+  for (const [name, rows] of Object.entries(ROWS)) {
+    const [owner = "", method = ""] = name.split(".");
+    const [row] = [rows].flat().sort((one, other) => other.args.length - one.args.length);
+    const last = Object(row?.args.at(-1));
+    if (row === undefined || !("signal" in last || "timeout" in last || "ttl" in last)) continue;
+    for (const wrong of [60, new Error("failed")]) {
+      const kv = openKv(":memory:");
+      await kv.queue("jobs").add(1);
+      const target = Object(await (row.owner ?? OWNERS[owner])?.(kv));
+      const call = async () => finished(await target[method](...row.args.with(-1, wrong)), true);
+      const code = await call()
+        .then(String, (error) => error.code)
+        .catch(String);
+      if (code !== INVALID.code) ignoring.push(`${name}: ${wrong}`);
+      await kv.close();
+    }
+  }
+  assert.deepEqual(ignoring, []);
+});
+
+test("A lock is held until the promises in the result of its function have settled", async () => {
+  const kv = openKv(":memory:");
+  const add = async (): Promise<void> => {
+    await kv.put("n", String(Number((await kv.get("n"))?.value ?? 0) + 1));
+  };
+  const slowly = async (): Promise<void> => {
+    for (let reads = 0; reads < 20; reads += 1) await kv.get("n");
+    await add();
+  };
+  const results = await kv.lock("l", () => [slowly()]);
+  assert.equal((await kv.get("n"))?.value, "1");
+  assert.ok(results[0] instanceof Promise);
+  await assert.rejects(
+    kv.lock("l", () => kv.txn().put("n", "2")),
+    { code: "INVALID_ARGUMENT", message: /commit/u },
+  );
 });
 
 test("A batch refuses an entry that is no pair, and writes nothing", async () => {
