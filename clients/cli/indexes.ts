@@ -33,8 +33,6 @@ export async function index(
     );
   } else if (action === "create" && name !== undefined && prefix !== undefined && on.length > 0) {
     const { unique, optional } = values;
-    if (on.some((field) => field.includes(",")))
-      throw new UsageError("separate the fields of an index with spaces, not with commas");
     await client.admin.createIndex(name, { prefix, on, unique, optional }, { signal });
   } else if (action === "drop" && name !== undefined && prefix === undefined) {
     await client.admin.dropIndex(name, { signal });

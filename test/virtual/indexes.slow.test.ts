@@ -88,7 +88,8 @@ test("the command line creates, lists, queries and drops an index", async () => 
   assert.deepEqual([code, message.includes('"o/1"')], [3, true]);
   const wrong = ["create by o/", "drop by more", "list --unique", "query by --start null", "make"];
   for (const line of wrong) assert.equal((await index(line))[0], 2, line);
-  assert.equal((await index("create both o/ zip,n --unique --optional"))[0], 2);
+  assert.match((await index("create both o/ zip,n --unique --optional"))[2], /comma/u);
+  assert.match((await index("create star o/* n --unique"))[2], /not a pattern/u);
   assert.deepEqual(await index("drop by"), [0, "", ""]);
   assert.equal((await index("query by"))[0], 3);
 });

@@ -37,14 +37,20 @@ function flagThat(says: string) {
   return z.boolean({ error: "is true or false" }).default(false).describe(says);
 }
 
-const fieldName = textUpTo(fieldNameBytesMax).refine((name) => !name.includes("."), {
-  error: "is the name of a top-level field, without a dot; copy a nested field to the top",
+const fieldName = textUpTo(fieldNameBytesMax)
+  .refine((name) => !name.includes("."), {
+    error: "is the name of a top-level field, without a dot; copy a nested field to the top",
+  })
+  .refine((name) => !name.includes(","), { error: "is the name of one field, without a comma" });
+/** A unique index on such a prefix would enforce nothing. */
+const prefix = textUpTo(LIMITS.nameBytesMax).refine((text) => !text.endsWith("*"), {
+  error: "is the beginning of keys, and not a pattern; leave out the star",
 });
 const ON = `is a list of 1 to ${fieldsMax} different field names`;
 
 export const indexWanted = z
   .strictObject({
-    prefix: textUpTo(LIMITS.nameBytesMax).describe("The index covers all values with this prefix."),
+    prefix: prefix.describe("The index covers all values with this prefix."),
     on: z
       .array(fieldName, { error: ON })
       .min(1, { error: ON })
