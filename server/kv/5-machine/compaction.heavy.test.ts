@@ -141,7 +141,7 @@ test("a snapshot skips newer keys in short steps", () => {
   for (let n = 0; n < 10_000; n += 1) put(`key ${n}`, 1);
   const pieces = [...machine.capture().chunks()];
   const empty = pieces.filter(({ length }) => length === 0).length;
-  assert.equal(empty, 49 + 46, "steps of 200 keys, and of 200 changes that fill no chunk");
+  assert.equal(empty, 99 + 93, "steps of 100 keys, and of 100 changes that fill no chunk");
 });
 
 /** Tests followers that apply the same log, while the readers of each hold different revisions. */

@@ -48,7 +48,10 @@ function hold(machine: KvStateMachine): Held {
 }
 
 function release({ capture, expected }: Held): void {
-  assert.deepEqual([...capture.chunks()], expected);
+  assert.deepEqual(
+    [...capture.chunks()].filter(({ length }) => length > 0),
+    expected,
+  );
   capture.release();
 }
 
