@@ -252,6 +252,10 @@ test("A lock is held until the promises in the result of its function have settl
     kv.lock("l", () => kv.txn().put("n", "2")),
     { code: "INVALID_ARGUMENT", message: /commit/u },
   );
+  await assert.rejects(
+    kv.lock("l", () => [kv.txn().put("n", "2")]),
+    { message: /commit/u },
+  );
 });
 
 test("A batch refuses an entry that is no pair, and writes nothing", async () => {

@@ -74,6 +74,7 @@ test("a handler that returns unfinished work fails its job", async () => {
   const handlers: readonly ((txn: Transaction) => unknown)[] = [
     () => [1, 2].map(async (n) => n),
     () => kv.txn().add("sum", 1),
+    () => Promise.all([1, 2].map(() => kv.txn().add("sum", 1))),
     () => () => kv.counter("sum").add(),
     (txn) => txn.add("sum", 1),
     () => Promise.all([1, 2].map(async (n) => n)),
@@ -83,7 +84,7 @@ test("a handler that returns unfinished work fails its job", async () => {
   await kv.advance(1_000);
   assert.match(
     (await deadErrors(queue)).join("\n"),
-    /^.*Promise\.all.*\n.*commit.*\n.*a function.*$/u,
+    /^.*Promise\.all.*(?:\n.*commit.*){2}\n.*a function.*$/u,
   );
   assert.equal(await kv.counter("sum").get(), 1);
 });
