@@ -64,3 +64,31 @@ test("A JSON string with quotes in its content equals that content and its bytes
   await kv.putJson("k", '"b"');
   assert.deepEqual([await holds(">", '"a"'), await holds(">", '"c"')], [true, false]);
 });
+
+test("An ordering of two numerals is refused where bytes and numbers disagree", async (t) => {
+  const cases = [
+    ["9", ">=", "100", true, "NOT_A_NUMBER"],
+    ["100", ">", "9.5", false, "NOT_A_NUMBER"],
+    ["-5", "<", "-3", false, "NOT_A_NUMBER"],
+    ["10", ">=", "10.0", false, "NOT_A_NUMBER"],
+    ["20270110", "<", "20270111", true, true],
+    ["009", ">=", "100", false, false],
+    ["10", "=", "10.0", false, false],
+    ["9a", ">=", "100", true, true],
+    ["1e3", "<", "200", true, true],
+  ] as const;
+  for (const level of [LEVEL_13, LEVEL_14]) {
+    const { kv } = await storeAt(t, level);
+    for (const [stored, operator, operand, before, now] of cases) {
+      await kv.put("k", stored);
+      const guarded = () => kv.txn().if("k", "value", operator, operand);
+      for (const txn of [guarded().get("k"), guarded().put("out", "1")]) {
+        const answer = await txn.commit().then(
+          ({ succeeded }) => succeeded,
+          ({ code }) => code,
+        );
+        assert.equal(answer, level === LEVEL_14 ? now : before, `${stored} ${operator} ${operand}`);
+      }
+    }
+  }
+});

@@ -294,6 +294,7 @@ const FAILURES: Readonly<Record<Refused["reason"], Status>> = {
   "meets-collection": KEY_NOT_FOUND,
   "has-lanes": KEY_NOT_FOUND,
   "not-comparable": KEY_NOT_FOUND,
+  numerals: KEY_NOT_FOUND,
   "other-window": KEY_NOT_FOUND,
   "not-a-window": KEY_NOT_FOUND,
   "range-cut": TOO_MANY_KEYS,

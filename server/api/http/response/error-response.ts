@@ -337,6 +337,10 @@ const REFUSALS: Readonly<Record<Refused["reason"], readonly [ErrorCode, string]>
     "WRONG_TYPE",
     "The queue has groups, limits or a pause, which this call would bypass. Use the calls for queues instead.",
   ],
+  numerals: [
+    "NOT_A_NUMBER",
+    'A condition orders digits as text, by which "9" is above "100". Give a number, not a string.',
+  ],
   "not-comparable": [
     "NOT_A_NUMBER",
     "A condition compares a number with a key that has no decimal number. To compare bytes, give a string.",

@@ -89,6 +89,7 @@ const FAILURES: Readonly<Record<Refused["reason"], string>> = {
     "ERR the key is a queue with job groups, limits or a pause, which this command would bypass; " +
     "claim its jobs with the client or over HTTP",
   "not-comparable": "ERR value is not a valid float",
+  numerals: "ERR value is not a valid float",
   "other-window": WRONG_TYPE,
   "not-a-window": WRONG_TYPE,
   "range-cut": "ERR the reply is too large",

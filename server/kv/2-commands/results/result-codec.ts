@@ -128,6 +128,7 @@ const REASON = choice(
   "meets-collection",
   "unique-violation",
   "not-indexable",
+  "numerals",
 );
 const LIMIT = choice("elements", "bytes", "examined", "reply", "memory");
 

@@ -170,6 +170,7 @@ export type Element = ElementOf<ByteString>;
  * - `has-collection`: a put would replace a collection.
  * - `has-lanes`: the command would bypass the lanes, the limits or the pause of a queue.
  * - `not-comparable`: a condition compares a number with a key that has none.
+ * - `numerals`: a condition orders two numerals as bytes, and numbers would give another answer.
  * - `range-cut`: the transaction writes, and its answer has no room for a range without a limit.
  * - `other-window`: the key of a rate limit has a running window of another length.
  * - `not-a-window`: the key of a rate limit has something other than a counter with an expiry.
@@ -204,6 +205,7 @@ export interface Refused {
     | "meets-collection"
     | "has-lanes"
     | "not-comparable"
+    | "numerals"
     | "range-cut"
     | "other-window"
     | "not-a-window"

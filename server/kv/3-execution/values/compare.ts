@@ -60,7 +60,9 @@ export function holds(
       const current = records.find(compare.key);
       if (current === undefined) return compare.operator === "!=";
       const content = hasJsonStrings ? contentOf(current, compare.operand) : undefined;
-      return isOrdered(compareRanges(content ?? current.valueBytes, compare.operand), compare);
+      const value = content ?? current.valueBytes;
+      const byBytes = isOrdered(compareRanges(value, compare.operand), compare);
+      return hasJsonStrings && asNumerals(value, compare) === !byBytes ? "numerals" : byBytes;
     }
     case "number": {
       const current = records.find(compare.key);
@@ -91,6 +93,23 @@ export function failureOf(
 export function keysComparedBy(compare: Compare): FailedCompare["keys"] {
   if ("key" in compare) return { key: textOf(compare.key) };
   return { start: textOf(compare.start), end: compare.end && textOf(compare.end) };
+}
+
+const NUMERAL = /^-?\d+(?:\.\d+)?$/u;
+
+/** Returns whether an ordering would hold for numbers, if both sides are numerals. */
+function asNumerals(
+  value: ByteRange,
+  compare: { readonly operator: CompareOperator; readonly operand: ByteRange },
+): boolean | undefined {
+  const { operator, operand } = compare;
+  if (operator === "=" || operator === "!=") return undefined;
+  if (Math.max(lengthOf(value), lengthOf(operand)) > DECIMAL_LENGTH_MAX) return undefined;
+  const left = textOf(value).trim();
+  const right = textOf(operand);
+  const order =
+    NUMERAL.test(left) && NUMERAL.test(right) ? compareDecimals(left, right) : undefined;
+  return order === undefined ? undefined : isOrdered(order, compare);
 }
 
 /** JSON is stored as it was sent, so a number may have white space around it. */

@@ -82,7 +82,7 @@ export class PlainExecutor {
     const results = run.map((part) => {
       if (part.kind !== "block") return this.#step(part, stamp);
       this.#keys = 0;
-      const succeeded = part.compares.every((compare) => this.#holds(compare) === true);
+      const succeeded = part.compares.every((compare) => this.#holds(compare, stamp) === true);
       const revision = this.#versions.revision + 1;
       const steps = succeeded ? part.steps : [];
       // Clients send no block in which a refusal by an index depends on an earlier step.
@@ -119,7 +119,7 @@ export class PlainExecutor {
       if (at !== -1) return { kind: "refused", reason: "claim-lost", at };
     }
     this.#keys = 0;
-    const answers = compares.map((compare) => this.#holds(compare));
+    const answers = compares.map((compare) => this.#holds(compare, stamp));
     const unanswered = answers.findIndex((answer) => typeof answer === "string");
     const reason = answers[unanswered];
     if (typeof reason === "string") return { kind: "refused", reason, at: unanswered };
@@ -152,7 +152,7 @@ export class PlainExecutor {
 
   // ---- Compares --------------------------------------------------------------------------------
 
-  #holds(compare: Compare<string>): boolean | Reason {
+  #holds(compare: Compare<string>, { level }: Stamp): boolean | Reason {
     switch (compare.kind) {
       case "revision": {
         const { key } = compare;
@@ -165,9 +165,15 @@ export class PlainExecutor {
         return isSo(this.#versions.find(compare.key)?.version ?? 0, compare);
       case "value": {
         const current = this.#versions.find(compare.key);
-        return current === undefined
-          ? compare.operator === "!="
-          : isSo(current.value.toString(), compare);
+        if (current === undefined) return compare.operator === "!=";
+        const byBytes = isSo(current.value.toString(), compare);
+        if (level < LEVEL_14 || this.#isInRun || !/[<>]/u.test(compare.operator)) return byBytes;
+        const sides = [current.value.toString(), compare.operand];
+        const [is, operand] = sides
+          .filter((text) => /^-?\d+(\.\d+)?$/u.test(text))
+          .map(scaledDecimal);
+        if (is === undefined || operand === undefined) return byBytes;
+        return isSo(is, { operator: compare.operator, operand }) === byBytes ? byBytes : "numerals";
       }
       case "number": {
         const current = this.#versions.find(compare.key);
