@@ -67,6 +67,8 @@ test("Each call refuses each part that JSON would lose, and names its place", as
       }
     })(),
     new Set([1]),
+    Object.assign([], { lamp: 2 }),
+    Object.assign([1], { [-1]: 2 }),
     new Map([[1, 2]]),
     Object.assign(new Map([[1, 2]]), { name: "with a field" }),
     runInNewContext("new Set([1])"),
@@ -93,6 +95,34 @@ test("Each call refuses each part that JSON would lose, and names its place", as
     }
   }
   assert.deepEqual((await kv.describeKeys()).items, []);
+});
+
+test("A schema hides neither a promise nor the named fields of a list", async () => {
+  const optional = z.object({ on: z.boolean().optional() });
+  const schema = optional.extend({
+    inner: optional.optional(),
+    list: z.number().array().optional(),
+  });
+  const kv = openKv(":memory:");
+  const items = kv.collection("c", schema);
+  const promise = Promise.resolve({ on: true });
+  for (const value of [promise, { inner: promise }, { list: Object.assign([1], { [-1]: 2 }) }]) {
+    const refusal = { code: "INVALID_ARGUMENT", message: /promise|field -1/u };
+    await assert.rejects(items.put("k", value as never), refusal);
+    await assert.rejects(
+      kv
+        .txn()
+        .putItem(items, "k", value as never)
+        .commit(),
+      refusal,
+    );
+    if (value !== promise)
+      await assert.rejects(
+        items.update("k", () => value as never),
+        refusal,
+      );
+  }
+  assert.equal(await kv.count(), 0);
 });
 
 test("Each call takes what JSON keeps, and an undefined field", async () => {
