@@ -71,6 +71,8 @@ test("An ordering of two numerals is refused where bytes and numbers disagree", 
     ["100", ">", "9.5", false, "NOT_A_NUMBER"],
     ["-5", "<", "-3", false, "NOT_A_NUMBER"],
     ["10", ">=", "10.0", false, "NOT_A_NUMBER"],
+    ["9", ">=", "100\n", true, "NOT_A_NUMBER"],
+    ["9", ">=", " +100", true, "NOT_A_NUMBER"],
     ["20270110", "<", "20270111", true, true],
     ["009", ">=", "100", false, false],
     ["10", "=", "10.0", false, false],
@@ -91,4 +93,13 @@ test("An ordering of two numerals is refused where bytes and numbers disagree", 
       }
     }
   }
+});
+
+test("ifUnchanged refuses a revision that does not exist yet, such as a time", async (t) => {
+  const { kv } = await storeAt(t, LEVEL_14);
+  const { revision } = await kv.put("seats/7", "bob");
+  const booking = (since: number) =>
+    kv.txn().ifUnchanged({ prefix: "seats/" }, since).put("seats/7", "ann").commit();
+  await assert.rejects(booking(revision + 1), { code: "UNKNOWN_REVISION" });
+  assert.equal((await booking(revision)).succeeded, true);
 });

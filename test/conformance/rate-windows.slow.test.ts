@@ -143,10 +143,12 @@ for (const level of SERVED_LEVELS) {
     await kv.put("counter", "5");
     for (const [key, value] of Object.entries({ text: "hello", half: "1.5", huge: `${2 ** 53}` }))
       await kv.put(key, value, { ttl: "1h" });
+    await kv.putJson("session", 42, { ttl: "1h" });
+    await kv.put("code", "123456", { ttl: "62s" });
     for (const key of ["set", "label\0window"])
       await kv.changeElements(key, { type: "set", add: [{ name: "a" }] });
     const { revision } = gateway.reader;
-    for (const key of ["counter", "text", "half", "huge", "set", "label"]) {
+    for (const key of ["counter", "text", "half", "huge", "set", "label", "session", "code"]) {
       await assert.rejects(kv.rateLimit(key, MINUTE), {
         code: "UNEXPECTED_RESPONSE",
         outcome: "not_applied",

@@ -12,6 +12,7 @@ import {
   bareRateResult,
   byteStringOf,
   encodeTransaction,
+  isForeign,
   type KvReader,
   type KvResult,
   type Operation,
@@ -136,8 +137,10 @@ export async function rateLimitAtLevel13(
   if (outcome.kind !== "applied") return writeFailedResponse(outcome);
   // A refusal is left to the second transaction, since the session may know an earlier answer.
   const window = windowShownBy(outcome.result, call);
-  const second =
-    typeof window === "string" ? looking(call) : counting(call, window, gateway.clocks.clusterTime);
+  const now = gateway.clocks.clusterTime;
+  const isRefused =
+    typeof window === "string" || (window !== undefined && isForeign(window, call, now));
+  const second = isRefused ? looking(call) : counting(call, window, now);
   return run(encodeTransaction(second, guards));
 }
 
@@ -213,6 +216,8 @@ function asRate(result: KvResult, call: RateCall, gateway: Gateway): KvResult {
   const window = windowShownBy(result, call, isCounted);
   if (window === undefined) return bareRateResult(isCounted);
   if (typeof window === "string") return isCounted ? bareRateResult(true) : refused(window);
+  if (!isCounted && isForeign(window, call, gateway.clocks.clusterTime))
+    return refused("not-a-window");
   // The first transaction has met a window that has ended since.
   if (!isCounted && allows(window, call)) return refused("other-window");
   return rateResult(isCounted, window, call, gateway.clocks.clusterTime);

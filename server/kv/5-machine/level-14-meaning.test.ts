@@ -156,7 +156,7 @@ for (const [store, openStore] of Object.entries(STORES)) {
     const log = new RecordedLog(openStore, LEVEL_14);
     transact(log, new Samples(2));
     log.assertSeen(/"failed":.*"key"/u, /"failed":.*"start"/u, /"succeeded":true/u);
-    assert.deepEqual(log.digests(), { results: "df572d9e1193b16f", states: "96e765f0561860d3" });
+    assert.deepEqual(log.digests(), { results: "ed4c511af9f93cd9", states: "a58749815b457445" });
   });
 
   test(`At level 13, transactions have the results and states of release 2.0.0 (${store}, seed 2)`, () => {

@@ -164,7 +164,7 @@ export type Element = ElementOf<ByteString>;
  * - `no-room`: the maximum number of leases, locks or waiting clients is reached.
  * - `no-such-key`: there is nothing to copy, or to keep.
  * - `over-quota`: a quota would be exceeded.
- * - `future-revision`: a range is read at a revision that does not exist yet.
+ * - `future-revision`: a read or a condition names a revision that does not exist yet.
  * - `wrong-type`: the key has a collection of another kind, or a value where one is needed, or the
  *   other way around.
  * - `has-collection`: a put would replace a collection.

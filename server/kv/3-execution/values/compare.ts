@@ -44,7 +44,7 @@ export function holds(
   keys: KeyStores,
   compare: Compare,
   left: KeysLeft,
-  hasJsonStrings = false,
+  hasStrictConditions = false,
 ): boolean | Refused["reason"] {
   const { records, collections } = keys;
   const numbersOf = (key: ByteRange): StoredRecord | undefined =>
@@ -59,10 +59,10 @@ export function holds(
     case "value": {
       const current = records.find(compare.key);
       if (current === undefined) return compare.operator === "!=";
-      const content = hasJsonStrings ? contentOf(current, compare.operand) : undefined;
+      const content = hasStrictConditions ? contentOf(current, compare.operand) : undefined;
       const value = content ?? current.valueBytes;
       const byBytes = isOrdered(compareRanges(value, compare.operand), compare);
-      return hasJsonStrings && asNumerals(value, compare) === !byBytes ? "numerals" : byBytes;
+      return hasStrictConditions && asNumerals(value, compare) === !byBytes ? "numerals" : byBytes;
     }
     case "number": {
       const current = records.find(compare.key);
@@ -74,6 +74,7 @@ export function holds(
     case "exists":
       return (numbersOf(compare.key) !== undefined) === compare.operand;
     case "unchanged-since":
+      if (hasStrictConditions && compare.revision > records.revision) return "future-revision";
       return isUnchanged(keys, compare, compare.revision, left);
     default:
       return unreachable(compare);
@@ -95,7 +96,7 @@ export function keysComparedBy(compare: Compare): FailedCompare["keys"] {
   return { start: textOf(compare.start), end: compare.end && textOf(compare.end) };
 }
 
-const NUMERAL = /^-?\d+(?:\.\d+)?$/u;
+const NUMERAL = /^[-+]?\d+(?:\.\d+)?$/u;
 
 /** Returns whether an ordering would hold for numbers, if both sides are numerals. */
 function asNumerals(
@@ -106,7 +107,7 @@ function asNumerals(
   if (operator === "=" || operator === "!=") return undefined;
   if (Math.max(lengthOf(value), lengthOf(operand)) > DECIMAL_LENGTH_MAX) return undefined;
   const left = textOf(value).trim();
-  const right = textOf(operand);
+  const right = textOf(operand).trim();
   const order =
     NUMERAL.test(left) && NUMERAL.test(right) ? compareDecimals(left, right) : undefined;
   return order === undefined ? undefined : isOrdered(order, compare);

@@ -15,6 +15,9 @@ import { integerOf } from "../numbers/integer.ts";
 /** A longer value is no window's length, and is not read. */
 const LABEL_BYTES_MAX = 32;
 
+/** At level 13, a follower's estimate of the cluster's time can be a little too low. */
+const CLOCK_ERROR_MS = 1_000;
+
 export type RateRule = Pick<RateLimitOperation<unknown>, "limit" | "cost" | "windowMs">;
 
 export type WindowRecord = Pick<
@@ -63,6 +66,17 @@ export function windowOf(
 /** Release 2.0.0 may have stored a word after the length. */
 function lengthIn(label: ByteRange): number | undefined {
   return lengthOf(label) > LABEL_BYTES_MAX ? undefined : Number.parseInt(textOf(label), 10);
+}
+
+/** A number without a label that outlasts the window is some other value, such as a user's id. */
+export function isForeign(
+  { counter, isLabelled }: Window,
+  { windowMs }: RateRule,
+  now: number,
+): boolean {
+  return (
+    !isLabelled && counter !== undefined && counter.expiresAt > now + windowMs + CLOCK_ERROR_MS
+  );
 }
 
 export function allows({ count }: Window, { limit, cost }: RateRule): boolean {

@@ -70,7 +70,7 @@ import { BLANK_RECORD, keeps, keptItem, keptRecord } from "../limits/result-room
 import { addDecimals } from "../numbers/decimal.ts";
 import { combinedBits } from "./combined-bits.ts";
 import { isMet } from "./compare.ts";
-import { allows, rateResult, windowIn } from "./rate-window.ts";
+import { allows, isForeign, rateResult, windowIn } from "./rate-window.ts";
 import {
   appendRefusal,
   bytesUpTo,
@@ -254,6 +254,8 @@ export class ValueOperations {
     const { time: now, wallMs: time, author: principal } = this.#moment;
     const window = windowIn(this.#store, operation);
     if (typeof window === "string") return { kind: "refused", reason: window, at: 0 };
+    if (isForeign(window, operation, now))
+      return { kind: "refused", reason: "not-a-window", at: 0 };
     if (!allows(window, operation)) return rateResult(false, window, operation, now);
     const count = window.count + cost;
     const { type = "text", expiresAt = now + windowMs } = window.counter ?? {};

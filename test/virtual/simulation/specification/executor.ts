@@ -185,6 +185,8 @@ export class PlainExecutor {
       case "exists":
         return this.#exists(compare.key) === compare.operand;
       case "unchanged-since":
+        if (level >= LEVEL_14 && !this.#isInRun && compare.revision > this.#versions.revision)
+          return "future-revision";
         if (compare.revision < this.#versions.compactedRevision) return "compacted";
         return this.#isUnchanged(compare, compare.revision);
       default:

@@ -18,6 +18,8 @@ export function limitRate(
   const isNamed = counter !== undefined && (label?.revision ?? 0) >= counter.createRevision;
   if (isNamed && Number.parseInt(String(label?.value), 10) !== windowMs)
     return { kind: "refused", reason: "other-window", at: 0 };
+  if (!isNamed && (counter?.expiresAt ?? 0) > now + windowMs + 1_000)
+    return { kind: "refused", reason: "not-a-window", at: 0 };
   const allowed = before + cost <= limit;
   const count = allowed ? before + cost : before;
   const expiresAt = counter?.expiresAt ?? now + windowMs;
