@@ -89,6 +89,24 @@ test("a handler that returns unfinished work fails its job", async () => {
   assert.equal(await kv.counter("sum").get(), 1);
 });
 
+test("a handler may return committed transactions, but no lazy queries", async () => {
+  const queue = kv.queue("q", { maxDeliveries: 1 });
+  const committed = async (): Promise<unknown> => {
+    const txn = kv.txn().add("sum", 1);
+    await txn.commit();
+    return [txn];
+  };
+  let runs = 0;
+  const lazy = { ["then"]: (resolve: (runs: number) => void) => resolve(++runs) };
+  await queue.addMany([0, 1]);
+  await queue.work(({ value }) => (value === 0 ? committed() : [[lazy]]), { onError() {} });
+  await kv.advance(1_000);
+  assert.match((await deadErrors(queue)).join("\n"), /^.*Promise\.all.*$/u);
+  await kv.lock("l", committed);
+  await kv.lock("l", () => [lazy]);
+  assert.deepEqual([await kv.counter("sum").get(), runs], [2, 1]);
+});
+
 describe("a DelayedError", () => {
   test("returns the job after its time, with its id and failure, and counts nothing", async () => {
     const queue = kv.queue("q", { maxDeliveries: 2 });

@@ -122,7 +122,22 @@ test("A schema hides neither a promise nor the named fields of a list", async ()
         refusal,
       );
   }
+  const ofClass = new (class {
+    readonly inner = promise;
+  })();
+  await assert.rejects(items.put("k", ofClass as never), { message: /promise/u });
   assert.equal(await kv.count(), 0);
+
+  const stripped = {
+    on: true,
+    ready: promise,
+    parts: /a/u.exec("a"),
+    get unused(): never {
+      throw new Error("the schema does not read this field");
+    },
+  };
+  await items.put("k", stripped);
+  assert.equal(await storedText(kv), '{"on":true}');
 });
 
 test("Each call takes what JSON keeps, and an undefined field", async () => {
