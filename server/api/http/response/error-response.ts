@@ -339,7 +339,7 @@ const REFUSALS: Readonly<Record<Refused["reason"], readonly [ErrorCode, string]>
   ],
   numerals: [
     "NOT_A_NUMBER",
-    'A condition orders digits as text, by which "9" is above "100". Give a number, not a string.',
+    'A condition orders digits as text, by which "9" is above "100". Give a number, or a string of the same length.',
   ],
   "not-comparable": [
     "NOT_A_NUMBER",
@@ -355,7 +355,7 @@ const REFUSALS: Readonly<Record<Refused["reason"], readonly [ErrorCode, string]>
   ],
   "not-a-window": [
     "WRONG_TYPE",
-    "The key of a rate limit has a collection, a value that is not an integer, or no ttl. Delete it, or use another key.",
+    "The key of a rate limit has a collection, a value that is not an integer, or no ttl within the window. Use another key.",
   ],
   "unique-violation": ["UNIQUE_VIOLATION", "A unique index has these values for another item."],
   "not-indexable": ["NOT_INDEXABLE", "An index covers the key, and cannot take this write."],

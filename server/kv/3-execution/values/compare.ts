@@ -96,7 +96,8 @@ export function keysComparedBy(compare: Compare): FailedCompare["keys"] {
   return { start: textOf(compare.start), end: compare.end && textOf(compare.end) };
 }
 
-const NUMERAL = /^[-+]?\d+(?:\.\d+)?$/u;
+/** An exponent needs its sign, since "12e4" is more likely an id in hexadecimal digits. */
+const NUMERAL = /^[-+]?\d*\.?\d+(?:e[-+]\d+)?$/iu;
 
 /** Returns whether an ordering would hold for numbers, if both sides are numerals. */
 function asNumerals(
