@@ -8,7 +8,7 @@ const codeOf = (error: unknown): string => Object(error).code;
 await kv.put("strict/stock", "10");
 for (const operand of [9, 9n, "9"]) {
   const txn = kv.txn().if("strict/stock", "value", ">", operand).put("strict/sold", "1");
-  console.log((await txn.commit()).succeeded);
+  console.log(await txn.commit().then(({ succeeded }) => succeeded, codeOf));
 }
 
 await kv.queue<string>("strict/jobs/mails").add("to ann");
@@ -33,7 +33,7 @@ await kv.close();
 /* Prints:
 true
 true
-false
+NOT_A_NUMBER
 WRONG_TYPE
 WRONG_TYPE
 1
