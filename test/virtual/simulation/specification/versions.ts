@@ -265,7 +265,9 @@ export class Versions {
   expire(time: number, revision: number, elementsOf: (key: string) => number): number {
     if (this.#nextDeadline > time) return 0;
     const due = [...this.#deadlines].filter(([, deadline]) => deadline <= time);
-    due.sort(([a, one], [b, other]) => one - other || (a < b ? -1 : 1));
+    due.sort(
+      ([a, one], [b, other]) => databaseOf(a) - databaseOf(b) || one - other || (a < b ? -1 : 1),
+    );
     let elements = 0;
     const expired = due.slice(0, EXPIRED_PER_ENTRY).filter(([key]) => {
       const hasRoom = elements < EXPIRED_ELEMENTS_MAX;
