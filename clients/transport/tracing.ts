@@ -56,7 +56,7 @@ function hasSubscribers({ start, end, asyncStart, asyncEnd, error }: TracingChan
 }
 
 /** Cloudflare Workers have a method here, before the compatibility date 2026-05-19. */
-export function isSubscribed(one: { readonly hasSubscribers: boolean }): boolean {
+export function isSubscribed(one: { readonly hasSubscribers: boolean | (() => boolean) }): boolean {
   return typeof one.hasSubscribers === "function" ? one.hasSubscribers() : one.hasSubscribers;
 }
 
