@@ -6,7 +6,6 @@ import { JOB_STATES, type JobState, type ListedGroup } from "../contract/queue-c
 import { toBase64 } from "../encoding/bytes.ts";
 import { shown, shownJson } from "../encoding/escapes.ts";
 import { afterKey } from "../encoding/key.ts";
-import type { GroupOptions, QueueLimits } from "../options.ts";
 import { UsageError, type Values, wholeNumber } from "./arguments.ts";
 import { type Context, checkedJson, complain, EXIT } from "./context.ts";
 import { storedMs } from "./durations.ts";
@@ -89,21 +88,6 @@ async function exists({ client, signal }: Context, name: string): Promise<boolea
   return (await client.admin.countCollections({ start: name, end: afterKey(name), signal })) > 0;
 }
 
-/** New limits replace all, but jobs that run out of order are too harmful for a side effect. */
-async function replaceLimits(jobs: Queue, json: string, options: GroupOptions): Promise<void> {
-  const wanted: QueueLimits = JSON.parse(checkedJson(json, LIKE_LIMITS));
-  const isNamed = Object.keys(wanted ?? {}).length > 0;
-  const now = isNamed ? await jobs.limits(options) : {};
-  const advice = (json: string) =>
-    new UsageError(
-      `these limits would end the order of jobs; add ${json} to keep it, or the same with false`,
-    );
-  if (now.ordered && wanted.ordered === undefined) throw advice('"ordered":true');
-  if (now.eachGroup?.ordered && wanted.eachGroup?.ordered === undefined)
-    throw advice('"eachGroup":{"ordered":true}');
-  await jobs.setLimits(wanted, options);
-}
-
 function checkOptions(argument: string | undefined, values: Values): void {
   const [action, other] = ACTIONS.filter((option) => values[option] !== undefined);
   if (other !== undefined) throw new UsageError(`give either --${action} or --${other}`);
@@ -155,7 +139,8 @@ async function oneQueue(
   if (values.limits && argument === undefined)
     return linesOf([jsonLine(await jobs.limits(options))]);
   if (values.limits || values.pause || values.resume) {
-    if (argument !== undefined && values.limits) await replaceLimits(jobs, argument, options);
+    if (argument !== undefined && values.limits)
+      await jobs.setLimits(JSON.parse(checkedJson(argument, LIKE_LIMITS)), options);
     else if (values.resume) await jobs.resume(options);
     else if (argument === undefined) await jobs.pause(options);
     else await jobs.pause({ ...options, forMs: storedMs("pause", argument) });

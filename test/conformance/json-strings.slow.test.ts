@@ -105,3 +105,44 @@ test("ifUnchanged refuses a revision that does not exist yet, such as a time", a
   await assert.rejects(booking(revision + 1), { code: "UNKNOWN_REVISION" });
   assert.equal((await booking(revision)).succeeded, true);
 });
+
+test("A number equals each way to write it, and differs from all other values", async (t) => {
+  const cases = [
+    ["0.0", "json", 0, false, true],
+    [" 10\n", "json", 10, false, true],
+    ["1.50", "text", 1.5, false, true],
+    ["1e3", "json", 1_000, false, true],
+    ["0.1", "json", 0, false, false],
+    ["five", "text", 5, false, false],
+    ['"5"', "json", 5, false, true],
+    [undefined, "text", 0, false, false],
+  ] as const;
+  for (const level of [LEVEL_13, LEVEL_14]) {
+    const { kv } = await storeAt(t, level);
+    for (const [stored, type, operand, before, now] of cases) {
+      await (stored === undefined ? kv.delete("k") : kv.put("k", stored, { type }));
+      const isEqual = level === LEVEL_14 ? now : before;
+      for (const operator of ["=", "!="] as const) {
+        const guarded = () => kv.txn().if("k", "value", operator, operand);
+        for (const txn of [guarded().get("k"), guarded().put("out", "1")]) {
+          const { succeeded } = await txn.commit();
+          assert.equal(succeeded, isEqual === (operator === "="), `${stored} ${operator}`);
+        }
+      }
+    }
+  }
+});
+
+test("A transaction does not append to JSON, which would become text", async (t) => {
+  const { kv, redis } = await storeAt(t, LEVEL_14);
+  await kv.putJson("list", [1]);
+  await assert.rejects(kv.txn().put("out", "1").append("list", "2").commit(), {
+    code: "WRONG_TYPE",
+  });
+  assert.deepEqual([(await kv.get("list"))?.value, await kv.get("out")], [[1], undefined]);
+  await redis.command("APPEND", "list", "2");
+  assert.equal((await kv.txn().append("list", "3").commit()).results[0]?.value, "[1]23");
+  const older = await storeAt(t, LEVEL_13);
+  await older.kv.putJson("list", [1]);
+  assert.equal((await older.kv.txn().append("list", "2").commit()).results[0]?.value, "[1]2");
+});

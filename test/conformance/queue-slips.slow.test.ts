@@ -128,7 +128,7 @@ test("the command line pauses and resumes only a queue that exists", async () =>
   assert.equal((await kv.queues()).length, 1);
 });
 
-test("limits on the command line end an order only if they name it, or are empty", async () => {
+test("new limits end an order only if they name it, or are empty", async () => {
   const places = [
     [{ eachGroup: { ordered: true } }, {}, ""],
     [{ ordered: true }, { group: "g" }, " --group g"],
@@ -139,7 +139,8 @@ test("limits on the command line end an order only if they name it, or are empty
     for (const json of [named, named.replace("true", "false"), "{}"]) {
       await queue.setLimits(ordered, options);
       const { code, text } = await run(`queue q --limits {"concurrency":5}${where}`);
-      assert.deepEqual([code, text.includes(named.slice(1, -1))], [2, true], text);
+      assert.deepEqual([code, text.includes(named.slice(1, -1))], [3, true], text);
+      await assert.rejects(queue.setLimits({ concurrency: 5 }, options), { code: "BAD_REQUEST" });
       assert.deepEqual(await queue.limits(options), ordered);
       assert.equal((await run(`queue q --limits ${json}${where}`)).code, 0);
     }

@@ -292,6 +292,8 @@ const FAILURES: Readonly<Record<Refused["reason"], Status>> = {
       "delete it with raft-kv del --collections",
   ),
   "meets-collection": KEY_NOT_FOUND,
+  "has-json": KEY_NOT_FOUND,
+  "ends-order": KEY_NOT_FOUND,
   "has-lanes": KEY_NOT_FOUND,
   "not-comparable": KEY_NOT_FOUND,
   numerals: KEY_NOT_FOUND,

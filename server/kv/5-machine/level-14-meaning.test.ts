@@ -176,7 +176,7 @@ for (const [store, openStore] of Object.entries(STORES)) {
       if (step % 50 === 0) log.do({ kind: "change-queue", key: "q", change: { does: "tidy" } });
       log.wait(s.of(0, 10, 20));
     }
-    assert.deepEqual(log.digests(), { results: "223eeac6ee749f54", states: "270284f27157464f" });
+    assert.deepEqual(log.digests(), { results: "e242fb00de131128", states: "888b8dd091992065" });
   });
 
   test(`A call first removes its own keys if they are due (${store})`, () => {

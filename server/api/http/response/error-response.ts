@@ -333,9 +333,17 @@ const REFUSALS: Readonly<Record<Refused["reason"], readonly [ErrorCode, string]>
     "WRONG_TYPE",
     "Nothing was deleted, because the key or the range has a queue or another collection. Add collections: true (in a URL, collections=true) to delete such keys, or collections: false to keep those of a range.",
   ],
+  "has-json": [
+    "WRONG_TYPE",
+    "The key holds JSON, which an append would turn into text. Write the whole value, as updateJson does.",
+  ],
   "has-lanes": [
     "WRONG_TYPE",
     "The queue has groups, limits or a pause, which this call would bypass. Use the calls for queues instead.",
+  ],
+  "ends-order": [
+    "BAD_REQUEST",
+    'These limits would end the order of jobs. To keep it, add "eachGroup":{"ordered":true} for a queue, or "ordered":true for a group. To end it, add the same with false.',
   ],
   numerals: [
     "NOT_A_NUMBER",

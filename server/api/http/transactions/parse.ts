@@ -20,6 +20,7 @@ export function* parseTransaction(
   body: Buffer,
   valueBytesMax: number,
   database = 0,
+  hasStrictConditions = true,
 ): Generator<undefined, Transaction | RequestRefusal> {
   const reader = new JsonReader(body);
   const fields = new Fields(reader, valueBytesMax, database);
@@ -27,7 +28,7 @@ export function* parseTransaction(
   const whenMet: Operation[] = [];
   const otherwise: Operation[] = [];
   const steps = {
-    compare: () => compares.push(compareFrom(fields)),
+    compare: () => compares.push(compareFrom(fields, hasStrictConditions)),
     then: () => whenMet.push(operationFrom(fields)),
     else: () => otherwise.push(operationFrom(fields)),
   } as const;

@@ -129,6 +129,8 @@ const REASON = choice(
   "unique-violation",
   "not-indexable",
   "numerals",
+  "has-json",
+  "ends-order",
 );
 const LIMIT = choice("elements", "bytes", "examined", "reply", "memory");
 

@@ -168,7 +168,9 @@ export type Element = ElementOf<ByteString>;
  * - `wrong-type`: the key has a collection of another kind, or a value where one is needed, or the
  *   other way around.
  * - `has-collection`: a put would replace a collection.
+ * - `has-json`: an append would turn JSON into text.
  * - `has-lanes`: the command would bypass the lanes, the limits or the pause of a queue.
+ * - `ends-order`: new limits would end the order of jobs without naming it.
  * - `not-comparable`: a condition compares a number with a key that has none.
  * - `numerals`: a condition orders two numerals as bytes, and numbers would give another answer.
  * - `range-cut`: the transaction writes, and its answer has no room for a range without a limit.
@@ -203,7 +205,9 @@ export interface Refused {
     | "out-of-range"
     | "has-collection"
     | "meets-collection"
+    | "has-json"
     | "has-lanes"
+    | "ends-order"
     | "not-comparable"
     | "numerals"
     | "range-cut"

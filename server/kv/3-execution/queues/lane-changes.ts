@@ -113,6 +113,18 @@ export function replacesLimits(
   );
 }
 
+/**
+ * New limits replace all, but jobs that run out of order are too harmful for a side effect. A
+ * setting without any limit removes them on purpose.
+ */
+export function endsOrder(view: LaneView | undefined, setting: LimitSetting<ByteRange>): boolean {
+  const isOfLane = setting.does === "set-lane-limits";
+  const wanted = isOfLane ? setting.limits : setting.eachLane;
+  const current = isOfLane ? view?.lane(textOf(setting.lane))?.limits : view?.queue.eachLane;
+  if (current?.ordered !== true || wanted.ordered !== undefined) return false;
+  return hasLimits(wanted) || hasLimits(setting.limits);
+}
+
 /** Takes one step through the index of a lane that is being cancelled. Newer jobs stay. */
 function cancelSome(queue: OpenQueue, lanes: OpenLanes, { name }: LaneRecord): number {
   const lane = lanes.changing(name);

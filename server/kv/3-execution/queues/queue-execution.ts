@@ -39,6 +39,7 @@ import { CLAIM_EXPIRED, packFailure, splitFailure } from "./failure.ts";
 import type { JobExecution } from "./job-operations.ts";
 import {
   changeLanes,
+  endsOrder,
   replacesLimits,
   SETTINGS_CHANGED,
   type Take,
@@ -59,13 +60,18 @@ export function executeInQueue(
   if (change.does === "swap-limits") {
     const view = laneViewOf(execution.keys.collections, execution.head);
     return replacesLimits(view, change.setting, change.old)
-      ? executeInQueue(execution, { kind: "change-queue", key, change: change.setting })
+      ? new QueueExecution(execution, key).do(change.setting)
       : {
           kind: "condition-failed",
           revision: execution.keys.records.revision,
           current: undefined,
           currentRevision: 0,
         };
+  }
+  const isLimit = change.does === "set-limits" || change.does === "set-lane-limits";
+  if (isLimit && execution.keys.features.hasOrderChecks) {
+    const view = laneViewOf(execution.keys.collections, execution.head);
+    if (endsOrder(view, change)) return { kind: "refused", reason: "ends-order", at: 0 };
   }
   if (execution.head !== undefined || createsQueue(change))
     return new QueueExecution(execution, key).do(change);

@@ -2,7 +2,7 @@
  * From feature level 13 on, refuses the commands that would lose data without saying so: a put that
  * replaces a collection, and a transaction that writes although one of its ranges is cut. The runs
  * of Redis clients are not checked, since `SET` replaces every type. From level 14 on, a deletion
- * must also say whether it means collections.
+ * must also say whether it means collections, and no append turns JSON into text.
  */
 import type { Features } from "../../../platform/features.ts";
 import { TextMap } from "../../../platform/text-map.ts";
@@ -69,6 +69,7 @@ export function lossIn(
   for (const [at, operation] of operations.entries()) {
     const reason = lossOfCollection(keys, operation);
     if (reason !== undefined) return { kind: "refused", reason, at };
+    if (appendsToJson(keys, operation)) return { kind: "refused", reason: "has-json", at };
     if (operation.kind !== "delete-range" || operation.withCollections !== true) continue;
     keys.collections.heads.scan(operation, ({ key }) => {
       left.keys -= weightOfKey(key);
@@ -82,6 +83,11 @@ export function lossIn(
   const answer = new PlannedAnswer(keys.records, left.limits);
   const at = operations.slice(0, last + 1).findIndex((operation) => !answer.add(operation));
   return at === -1 ? undefined : { kind: "refused", reason: "range-cut", at };
+}
+
+function appendsToJson({ records, features }: Checked, operation: Operation): boolean {
+  if (operation.kind !== "append" || !features.hasAppendChecks) return false;
+  return records.find(operation.key)?.type === "json";
 }
 
 function isUnlimited(operation: Operation, { keysMax }: CommandLimits): boolean {

@@ -66,10 +66,11 @@ export function holds(
     }
     case "number": {
       const current = records.find(compare.key);
-      if (current === undefined)
-        return collections.find(compare.key) === undefined ? false : "not-comparable";
-      const order = orderOfNumber(current, compare.operand);
-      return order === undefined ? "not-comparable" : isOrdered(order, compare);
+      const order = current && orderOfNumber(current, compare.operand);
+      if (order !== undefined) return isOrdered(order, compare);
+      if (hasStrictConditions && isEquality(compare))
+        return holds(keys, { ...compare, kind: "value" }, left, hasStrictConditions);
+      return numbersOf(compare.key) === undefined ? false : "not-comparable";
     }
     case "exists":
       return (numbersOf(compare.key) !== undefined) === compare.operand;
@@ -96,6 +97,10 @@ export function keysComparedBy(compare: Compare): FailedCompare["keys"] {
   return { start: textOf(compare.start), end: compare.end && textOf(compare.end) };
 }
 
+function isEquality({ operator }: { readonly operator: CompareOperator }): boolean {
+  return operator === "=" || operator === "!=";
+}
+
 /** An exponent needs its sign, since "12e4" is more likely an id in hexadecimal digits. */
 const NUMERAL = /^[-+]?\d*\.?\d+(?:e[-+]\d+)?$/iu;
 
@@ -104,8 +109,8 @@ function asNumerals(
   value: ByteRange,
   compare: { readonly operator: CompareOperator; readonly operand: ByteRange },
 ): boolean | undefined {
-  const { operator, operand } = compare;
-  if (operator === "=" || operator === "!=") return undefined;
+  const { operand } = compare;
+  if (isEquality(compare)) return undefined;
   if (Math.max(lengthOf(value), lengthOf(operand)) > DECIMAL_LENGTH_MAX) return undefined;
   const left = textOf(value).trim();
   const right = textOf(operand).trim();

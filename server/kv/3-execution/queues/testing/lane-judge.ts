@@ -117,7 +117,10 @@ export class LaneJudge {
     const before = this.#of(undefined);
     this.#noteEligible();
     if (result.kind === "refused" && result.reason === "over-quota") this.#checkRefusal(operation);
-    else if (operation.kind === "acknowledge-job") {
+    else if (operation.kind === "change-queue" && this.#endsOrder(operation.change)) {
+      const reason = result.kind === "refused" && result.reason;
+      assert.equal(reason, "ends-order", "11: limits end an order only if they say so");
+    } else if (operation.kind === "acknowledge-job") {
       const isHeld = this.#held(operation.receipt) !== undefined;
       assert.equal(result.kind, isHeld ? "elements" : "refused", "5: a job is committed if held");
       if (isHeld) this.#jobs.delete(operation.receipt.id);
@@ -200,6 +203,16 @@ export class LaneJudge {
       !(change.does === "add" || change.does === "claim" || isSetting(change)) ||
       change.does === "resume";
     assert.ok(!isNeeded, "10: no quota refuses a pause, or the removal of a limit");
+  }
+
+  #endsOrder(change: QueueChange<string>): boolean {
+    if (!this.#isExact || !("limits" in change)) return false;
+    const [current, wanted] =
+      change.does === "set-limits"
+        ? [this.#eachLane, change.eachLane]
+        : [this.#gates.get(change.lane)?.limits, change.limits];
+    const isEmpty = !hasLimits(wanted) && !hasLimits(change.limits);
+    return current?.ordered === true && wanted.ordered === undefined && !isEmpty;
   }
 
   /** A running job keeps its slot if a limit counts that slot. */
