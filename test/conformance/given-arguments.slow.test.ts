@@ -214,6 +214,33 @@ test("No method ignores a surplus argument, such as a second key or further opti
   assert.equal((await Object(kv).put("k", "v", {}, undefined)).ok, true);
 });
 
+test("close refuses a timeout, and takes the arguments of an event", async () => {
+  const kv = Object(openKv(":memory:"));
+  for (const options of [{ timeout: "30s" }, { timeoutMs: 30_000 }])
+    assert.throws(() => kv.close(options), { ...INVALID, message: /worker\.stop/u });
+  assert.equal((await kv.put("k", "v")).ok, true);
+  await Promise.all([kv.close("SIGTERM"), kv.close({ type: "pagehide" })]);
+});
+
+test("An update does not store what another write has returned", async () => {
+  const kv = openKv(":memory:");
+  const carts = kv.collection<object>("carts");
+  await carts.put("ann", { items: [1] });
+  const writes: readonly (() => Promise<object>)[] = [
+    () => kv.putJson("audit", 1),
+    () => kv.put("audit", "1", { ifAbsent: true }),
+    () => kv.delete("audit"),
+    () => kv.txn().put("audit", "1").commit(),
+  ];
+  for (const write of writes) {
+    await assert.rejects(kv.updateJson("carts/ann", write), INVALID);
+    await assert.rejects(carts.update("ann", write), INVALID);
+  }
+  assert.deepEqual((await carts.get("ann"))?.value, { items: [1] });
+  const own = { ok: true, revision: 3, by: "ann" };
+  assert.deepEqual(await kv.updateJson("carts/ann", () => own), own);
+});
+
 test("No method takes a number or an error for its options", async () => {
   const ignoring: string[] = [];
   for (const [name, rows] of Object.entries(ROWS)) {
