@@ -15,6 +15,7 @@
  * - A plain queue has no further records.
  * - A job keeps its date and its age, and an ordered lane starts the job that was due first.
  * - No quota refuses a pause of jobs, or the removal of a limit.
+ * - New limits end an order only if they name it, or are empty.
  * - A dead letter keeps its first id, and an origin ends with its job.
  */
 import assert from "node:assert/strict";
@@ -119,7 +120,7 @@ export class LaneJudge {
     if (result.kind === "refused" && result.reason === "over-quota") this.#checkRefusal(operation);
     else if (operation.kind === "change-queue" && this.#endsOrder(operation.change)) {
       const reason = result.kind === "refused" && result.reason;
-      assert.equal(reason, "ends-order", "11: limits end an order only if they say so");
+      assert.equal(reason, "ends-order", "limits end an order only if they say so");
     } else if (operation.kind === "acknowledge-job") {
       const isHeld = this.#held(operation.receipt) !== undefined;
       assert.equal(result.kind, isHeld ? "elements" : "refused", "5: a job is committed if held");
