@@ -111,6 +111,8 @@ test("A number equals each way to write it, and differs from all other values", 
     ["0.0", "json", 0, false, true],
     [" 10\n", "json", 10, false, true],
     ["1.50", "text", 1.5, false, true],
+    ["0\n", "text", 0, false, true],
+    ['"0.00"', "json", 0, false, true],
     ["1e3", "json", 1_000, false, true],
     ["0.1", "json", 0, false, false],
     ["five", "text", 5, false, false],
@@ -128,6 +130,30 @@ test("A number equals each way to write it, and differs from all other values", 
           const { succeeded } = await txn.commit();
           assert.equal(succeeded, isEqual === (operator === "="), `${stored} ${operator}`);
         }
+      }
+    }
+  }
+});
+
+test("White space between the tokens of JSON makes no value different", async (t) => {
+  const cases = [
+    ['{"a": 1, "b": [true, "x y"]}', '{"a":1,"b":[true,"x y"]}', true],
+    ['{"a":"\\" b"}', '{\n  "a": "\\" b"\n}', true],
+    ["true\n", "true", true],
+    ['{"a": "x y"}', '{"a":"xy"}', false],
+    ['{"a": "\\" b"}', '{"a":"\\"b"}', false],
+    ['{"a": 1}', '{"a":12}', false],
+    ["[12]", '"[1 2]"', false],
+  ] as const;
+  for (const level of [LEVEL_13, LEVEL_14]) {
+    const { kv, txn } = await storeAt(t, level);
+    for (const [stored, operand, isSame] of cases) {
+      await kv.put("k", stored, { type: "json" });
+      for (const op of ["=", "!="]) {
+        const compare = `{"key":"k","target":"value","op":"${op}","value":${operand}}`;
+        const { succeeded } = await txn(`{"compare":[${compare}]}`);
+        const isEqual = isSame && level === LEVEL_14;
+        assert.equal(succeeded, isEqual === (op === "="), `${stored} ${op} ${operand}`);
       }
     }
   }

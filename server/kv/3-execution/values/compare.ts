@@ -12,6 +12,7 @@ import type { FailedCompare, Refused } from "../../2-commands/results/result.ts"
 import type { KeyStores } from "../collections/collections.ts";
 import { compareDecimals, DECIMAL_LENGTH_MAX } from "../numbers/decimal.ts";
 import { contentOf } from "./json-string.ts";
+import { isSameJson } from "./same-json.ts";
 
 /** Checks the condition of a single write. `head` is given if the key holds a collection. */
 export function isMet(
@@ -60,17 +61,20 @@ export function holds(
       const current = records.find(compare.key);
       if (current === undefined) return compare.operator === "!=";
       const content = hasStrictConditions ? contentOf(current, compare.operand) : undefined;
+      if (hasStrictConditions && isEquality(compare) && isSameJson(current, compare.operand))
+        return isOrdered(0, compare);
       const value = content ?? current.valueBytes;
       const byBytes = isOrdered(compareRanges(value, compare.operand), compare);
       return hasStrictConditions && asNumerals(value, compare) === !byBytes ? "numerals" : byBytes;
     }
     case "number": {
       const current = records.find(compare.key);
-      const order = current && orderOfNumber(current, compare.operand);
-      if (order !== undefined) return isOrdered(order, compare);
       if (hasStrictConditions && isEquality(compare))
-        return holds(keys, { ...compare, kind: "value" }, left, hasStrictConditions);
-      return numbersOf(compare.key) === undefined ? false : "not-comparable";
+        return isOrdered(current && isNumber(current, compare.operand) ? 0 : 1, compare);
+      if (current === undefined)
+        return collections.find(compare.key) === undefined ? false : "not-comparable";
+      const order = orderOfNumber(current, compare.operand);
+      return order === undefined ? "not-comparable" : isOrdered(order, compare);
     }
     case "exists":
       return (numbersOf(compare.key) !== undefined) === compare.operand;
@@ -117,6 +121,13 @@ function asNumerals(
   const order =
     NUMERAL.test(left) && NUMERAL.test(right) ? compareDecimals(left, right) : undefined;
   return order === undefined ? undefined : isOrdered(order, compare);
+}
+
+/** Whether the record has this number in any spelling, also as a line or in a JSON string. */
+function isNumber(record: StoredRecord, operand: ByteRange): boolean {
+  if (lengthOf(record.valueBytes) > DECIMAL_LENGTH_MAX) return false;
+  const text = textOf(contentOf(record, operand) ?? record.valueBytes);
+  return compareDecimals(text.trim(), textOf(operand)) === 0;
 }
 
 /** JSON is stored as it was sent, so a number may have white space around it. */

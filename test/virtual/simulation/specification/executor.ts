@@ -152,8 +152,7 @@ export class PlainExecutor {
 
   // ---- Compares --------------------------------------------------------------------------------
 
-  #holds(compare: Compare<string>, stamp: Stamp): boolean | Reason {
-    const { level } = stamp;
+  #holds(compare: Compare<string>, { level }: Stamp): boolean | Reason {
     switch (compare.kind) {
       case "revision": {
         const { key } = compare;
@@ -177,13 +176,13 @@ export class PlainExecutor {
         return isSo(is, { operator: compare.operator, operand }) === byBytes ? byBytes : "numerals";
       }
       case "number": {
-        const text = this.#versions.find(compare.key)?.value.toString() ?? "";
-        const [is, operand] = [text, compare.operand].map(scaledDecimal);
-        if (is !== undefined && operand !== undefined)
-          return isSo(is, { operator: compare.operator, operand });
+        const current = this.#versions.find(compare.key);
+        const [is, operand] = [current?.value.toString() ?? "", compare.operand].map(scaledDecimal);
         if (level >= LEVEL_14 && !this.#isInRun && !/[<>]/u.test(compare.operator))
-          return this.#holds({ ...compare, kind: "value" }, stamp);
-        return this.#exists(compare.key) ? "not-comparable" : false;
+          return (is !== undefined && is === operand) === (compare.operator === "=");
+        if (current === undefined) return this.#exists(compare.key) ? "not-comparable" : false;
+        if (is === undefined || operand === undefined) return "not-comparable";
+        return isSo(is, { operator: compare.operator, operand });
       }
       case "exists":
         return this.#exists(compare.key) === compare.operand;
