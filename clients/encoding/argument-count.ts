@@ -1,4 +1,5 @@
 /** JavaScript drops surplus arguments, such as a condition in a second object of options. */
+import { durationMs } from "../contract/duration.ts";
 import { InvalidArgumentError } from "../errors.ts";
 
 /** The names of methods, by the number of their parameters. */
@@ -22,4 +23,17 @@ function limit(prototype: object, name: string, most: number): void {
     return method.apply(this, given);
   }
   Reflect.set(prototype, name, limited);
+}
+
+const EXIT_CODE_MAX = 255;
+
+/** `close` may be the listener of an event, which passes a signal's name, an exit code or itself. */
+export function refuseTimeout(given: unknown): void {
+  const isTime =
+    typeof given === "number"
+      ? given > EXIT_CODE_MAX
+      : (typeof given === "string" && durationMs(given) !== undefined) ||
+        ["timeout", "timeoutMs"].some((name) => Object.hasOwn(Object(given), name));
+  if (isTime)
+    throw new InvalidArgumentError("close takes no timeout; first await worker.stop({ timeout })");
 }

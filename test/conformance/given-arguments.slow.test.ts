@@ -216,10 +216,10 @@ test("No method ignores a surplus argument, such as a second key or further opti
 
 test("close refuses a timeout, and takes the arguments of an event", async () => {
   const kv = Object(openKv(":memory:"));
-  for (const options of [{ timeout: "30s" }, { timeoutMs: 30_000 }])
+  for (const options of [{ timeout: "30s" }, { timeoutMs: 30_000 }, "30s", 30_000])
     assert.throws(() => kv.close(options), { ...INVALID, message: /worker\.stop/u });
   assert.equal((await kv.put("k", "v")).ok, true);
-  await Promise.all([kv.close("SIGTERM"), kv.close({ type: "pagehide" })]);
+  await Promise.all([kv.close("SIGTERM"), kv.close(1), kv.close({ type: "pagehide" })]);
 });
 
 test("An update does not store what another write has returned", async () => {
@@ -231,12 +231,23 @@ test("An update does not store what another write has returned", async () => {
     () => kv.put("audit", "1", { ifAbsent: true }),
     () => kv.delete("audit"),
     () => kv.txn().put("audit", "1").commit(),
+    () => kv.batch([["audit", null]]),
+    () => kv.deleteRange({ prefix: "audit" }),
+    () => kv.queue("audits").addOnce("ann", 1, { ttl: "1m" }),
+    () => kv.rateLimit("rate", { limit: 100, window: "1m" }),
   ];
   for (const write of writes) {
     await assert.rejects(kv.updateJson("carts/ann", write), INVALID);
     await assert.rejects(carts.update("ann", write), INVALID);
   }
   assert.deepEqual((await carts.get("ann"))?.value, { items: [1] });
+  await kv.putJson("list", [1]);
+  await assert.rejects(
+    kv.updateJson("list", () => Promise.all([kv.put("audit", "1")])),
+    INVALID,
+  );
+  for (const revision of [1, 2])
+    assert.deepEqual(await kv.updateJson("last", () => ({ revision })), { revision });
   const own = { ok: true, revision: 3, by: "ann" };
   assert.deepEqual(await kv.updateJson("carts/ann", () => own), own);
 });

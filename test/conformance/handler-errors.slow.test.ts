@@ -103,7 +103,7 @@ test("a handler may return committed transactions, but no lazy queries", async (
   await kv.advance(1_000);
   assert.match((await deadErrors(queue)).join("\n"), /^.*Promise\.all.*$/u);
   await kv.lock("l", committed);
-  await kv.lock("l", () => [lazy]);
+  assert.deepEqual(await Promise.all(await kv.lock("l", () => [lazy])), [1]);
   assert.deepEqual([await kv.counter("sum").get(), runs], [2, 1]);
 });
 
