@@ -27,7 +27,7 @@ function limit(prototype: object, name: string, most: number): void {
 
 const EXIT_CODE_MAX = 255;
 
-/** `close` may be the listener of an event, which passes a signal's name, an exit code or itself. */
+/** As a listener, `close` gets a signal's name, an exit code or an event. */
 export function refuseTimeout(given: unknown): void {
   const isTime =
     typeof given === "number"

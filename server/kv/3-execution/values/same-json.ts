@@ -6,7 +6,7 @@ import type { StoredRecord } from "../../1-store/records/record-store.ts";
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 const WHITE_SPACE: ReadonlySet<number | undefined> = new Set([0x09, 0x0a, 0x0d, 0x20]);
-/** The cost depends only on the operand, since a value with more white space counts as different. */
+/** A value with more white space counts as different, so the cost depends on the operand. */
 const INDENTED_TIMES_MAX = 16;
 
 export function isSameJson({ type, valueBytes }: StoredRecord, operand: ByteRange): boolean {
