@@ -83,7 +83,7 @@ const CONSUL: JsonForm = {
   name: "consul kv export",
   // `consul kv import` takes the names in either case.
   read: (record) =>
-    formOf(record, undefined) === ETCD
+    formOf(record) === ETCD
       ? invalid("it is a record of etcd, whose key is base64, too; use --format etcd")
       : fromConsul(record["key"] ?? record["Key"], record["value"] ?? record["Value"]),
   covers: (field, record) =>
@@ -107,14 +107,11 @@ const ETCD: JsonForm = {
   covers: among("key value lease create_revision mod_revision createRevision modRevision version"),
 };
 
-/**
- * A different form for each database, because keys of two databases must not be mixed. As with a
- * snapshot, keys keep their database unless it is the `selected` one.
- */
-function redisDump(database: unknown, selected = 0): JsonForm {
+/** A different form for each database, because keys of two databases must not be mixed. */
+function redisDump(database: unknown): JsonForm {
   const read = (record: Fields): Given | undefined => {
     const given = fromRedisDump(record);
-    return given && { ...given, db: database === selected ? undefined : databaseOf({ database }) };
+    return given && { ...given, db: database === 0 ? undefined : databaseOf({ database }) };
   };
   return { name: `redis-dump of database ${database}`, read, covers: isOfRedisDump };
 }
@@ -123,13 +120,13 @@ function redisDump(database: unknown, selected = 0): JsonForm {
 const PLAIN: JsonForm = {
   name: OWN_FORM,
   read: (record, json) => {
-    if (formOf(record, undefined) !== CONSUL_HTTP) return readOwn(record, json);
+    if (formOf(record) !== CONSUL_HTTP) return readOwn(record, json);
     const value = record["Value"] ?? "";
     if (typeof value !== "string") return invalid("its Value is not a string");
     return readOwn({ key: record["Key"], value }, json);
   },
   covers: (field, record) =>
-    (formOf(record, undefined) === CONSUL_HTTP ? CONSUL_HTTP : OWN).covers(field, record),
+    (formOf(record) === CONSUL_HTTP ? CONSUL_HTTP : OWN).covers(field, record),
 };
 
 export const CHOSEN: Readonly<Record<ImportFormat, JsonForm>> = {
@@ -140,13 +137,13 @@ export const CHOSEN: Readonly<Record<ImportFormat, JsonForm>> = {
 };
 
 /** Returns the form of a record. Two records have the same form if its name is the same. */
-export function formOf(record: Fields, database: number | undefined): JsonForm {
+export function formOf(record: Fields): JsonForm {
   const has = (field: string): boolean => field in record;
   // Programs that print etcd's messages as JSON write `modRevision`.
   if (has("mod_revision") || has("create_revision") || has("modRevision")) return ETCD;
   if (has("flags") && has("key")) return CONSUL;
   if (has("Key") && (has("Flags") || has("ModifyIndex") || has("CreateIndex"))) return CONSUL_HTTP;
-  if (has("db") && has("ttl") && has("size")) return redisDump(record["db"], database);
+  if (has("db") && has("ttl") && has("size")) return redisDump(record["db"]);
   return OWN;
 }
 

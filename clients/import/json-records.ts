@@ -48,8 +48,8 @@ class JsonRecords {
       const record = parseRecord(json);
       if (HEADING.test(Object.keys(record).join())) return this.skip(place);
       this.#follow(record, place);
-      const { format, database } = this.#options;
-      const form = format === undefined ? formOf(record, database) : CHOSEN[format];
+      const { format } = this.#options;
+      const form = format === undefined ? formOf(record) : CHOSEN[format];
       if (this.#form === undefined && !("key" in record || "Key" in record)) {
         invalid(`it has no key; ${FORMS}`);
       }

@@ -30,6 +30,8 @@ export async function* tableItems(
       const advice = `put a value that contains ${JSON.stringify(separation.separator)} in quotes`;
       throw badPlace(place, `it has more cells than the header; ${advice}`);
     }
+    if (["key", "value"].every((name) => cells.some((cell) => isNamed(cell, name))))
+      throw badPlace(place, "it is another header; import one file at a time");
     const key = cells[keyAt] ?? "";
     const value = cells[valueAt];
     if (value === undefined) throw badPlace(place, "it has no value");
@@ -48,6 +50,10 @@ export async function* tableItems(
   }
   for await (const text of textOf(bytes)) yield itemsIn(table.take(text));
   yield itemsIn(table.end());
+}
+
+function isNamed(cell: string, name: string): boolean {
+  return cell.length < 2 * name.length && cell.trim().toLowerCase() === name;
 }
 
 function soleColumn({ names, line }: Header, name: string): number {

@@ -367,3 +367,34 @@ test("a cluster that cannot have groups and limits yet imports no queue with the
     }
   }
 });
+
+test("an export continues only within its prefix", async () => {
+  for (const key of ["t/acme/1", "t/acme/2", "t/bob/1"]) await run(["put", key, "v"]);
+  assert.equal(JSON.parse((await run(["export", "t/bob/", "--after", ""]))[1]).key, "t/bob/1");
+  for (const after of ["1", "t/acme/1", "t/zed/1"]) {
+    const [code, lines, told] = await run(["export", "t/bob/", "--after", after]);
+    assert.deepEqual([code !== 0, lines, /a key of the range/u.test(told)], [true, "", true], told);
+  }
+});
+
+test("an import writes to no other database than it was told to", async () => {
+  const both = '{"key":"a","value":"zero"}\n{"key":"b","value":"one","database":1}\n';
+  const refused = [
+    [["--db", "9"], both, /line 2: .*database 1.*--database/u],
+    [["--db", "1"], both, /line 2: .*database 1.*--database/u],
+    [["--database", "3"], both, /no keys in database 3/u],
+    [["--database", "3"], "key,value\na,zero\n", /no keys in database 3.*--db/u],
+    [[], "key,value\na,zero\nValue,Key\none,b\n", /line 3: .*header/u],
+  ] as const;
+  for (const [flags, file, reason] of refused) {
+    for (const more of [[], ["--dry-run"]]) {
+      const [code, , told] = await run(["import", ...flags, ...more], file);
+      assert.deepEqual([code, reason.test(told)], [3, true], told);
+    }
+  }
+  assert.equal((await run(["export"]))[1], "");
+  assert.equal((await run(["import", "--database", "1", "--db", "9"], both))[0], 0);
+  const [, ...lines] = (await run(["export"]))[1].trim().split("\n");
+  const written = lines.map((line) => JSON.parse(line)).map(({ key, database }) => [key, database]);
+  assert.deepEqual(written, [["b", 9]]);
+});
