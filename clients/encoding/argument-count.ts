@@ -30,9 +30,9 @@ const EXIT_CODE_MAX = 255;
 /** As a listener, `close` gets a signal's name, an exit code or an event. */
 export function refuseTimeout(given: unknown): void {
   const isTime =
-    typeof given === "number"
-      ? given > EXIT_CODE_MAX
-      : (typeof given === "string" && durationMs(given) !== undefined) ||
+    typeof given === "number" || typeof given === "string"
+      ? Number(given) > EXIT_CODE_MAX || durationMs(String(given)) !== undefined
+      : given instanceof AbortSignal ||
         ["timeout", "timeoutMs"].some((name) => Object.hasOwn(Object(given), name));
   if (isTime)
     throw new InvalidArgumentError("close takes no timeout; first await worker.stop({ timeout })");

@@ -216,10 +216,25 @@ test("No method ignores a surplus argument, such as a second key or further opti
 
 test("close refuses a timeout, and takes the arguments of an event", async () => {
   const kv = Object(openKv(":memory:"));
-  for (const options of [{ timeout: "30s" }, { timeoutMs: 30_000 }, "30s", 30_000])
+  const { signal } = new AbortController();
+  for (const options of [{ timeout: "30s" }, { timeoutMs: 300 }, "30s", 300, "300", signal])
     assert.throws(() => kv.close(options), { ...INVALID, message: /worker\.stop/u });
   assert.equal((await kv.put("k", "v")).ok, true);
   await Promise.all([kv.close("SIGTERM"), kv.close(1), kv.close({ type: "pagehide" })]);
+});
+
+test("A record is no value for its own key, but for another one", async () => {
+  const kv = openKv(":memory:");
+  await kv.putJson("cart", { items: 1 });
+  const record = await kv.getJson("cart");
+  await assert.rejects(kv.putJson("cart", record), { ...INVALID, message: /its value/u });
+  assert.throws(() => kv.txn().putJson("cart", record), INVALID);
+  await assert.rejects(
+    kv.updateJson("cart", () => record),
+    INVALID,
+  );
+  await kv.putJson("archive", record);
+  assert.deepEqual((await kv.getJson("cart"))?.value, { items: 1 });
 });
 
 test("An update does not store what another write has returned", async () => {

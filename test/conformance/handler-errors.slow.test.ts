@@ -103,8 +103,25 @@ test("a handler may return committed transactions, but no lazy queries", async (
   await kv.advance(1_000);
   assert.match((await deadErrors(queue)).join("\n"), /^.*Promise\.all.*$/u);
   await kv.lock("l", committed);
-  assert.deepEqual(await Promise.all(await kv.lock("l", () => [lazy])), [1]);
-  assert.deepEqual([await kv.counter("sum").get(), runs], [2, 1]);
+  await assert.rejects(
+    kv.lock("l", () => [lazy]),
+    { message: /Promise\.all/u },
+  );
+  assert.deepEqual([await kv.counter("sum").get(), runs], [2, 0]);
+});
+
+test("a lock is held until the promises within its function's promises have settled", async () => {
+  let resolve = (): void => {};
+  const late = new Promise<void>((settle) => {
+    resolve = settle;
+  });
+  const enter = () => kv.lock("l", () => undefined, { waitMs: 0 });
+  const held = kv.lock("l", () => [Promise.resolve([Promise.resolve(new Set([late]))])]);
+  await kv.advance(1);
+  await assert.rejects(enter(), { code: "LOCK_HELD" });
+  resolve();
+  await held;
+  await enter();
 });
 
 describe("a DelayedError", () => {
