@@ -44,8 +44,9 @@ await build({
   logLevel: "warning",
 });
 for (const name of ENTRIES) {
-  for (const ending of ["sync.cjs", "d.cts"]) copy(`${name}.${ending}`);
-  writeFileSync(join(home, "dist", `${name}.cjs`), compacted(`${name}.cjs`));
+  for (const path of [`${name}.sync.cjs`, `${name}.d.cts`])
+    write(path, readFileSync(join(built, path)));
+  write(`${name}.cjs`, compacted(`${name}.cjs`));
 }
 copyDeclarations();
 copyFileSync(join(root, "LICENSE"), join(home, "LICENSE"));
@@ -61,17 +62,21 @@ function compacted(path) {
   return `${transformSync(body, options).code}0 && (\n${names}`;
 }
 
-function copy(path) {
+function write(path, text) {
   mkdirSync(dirname(join(home, "dist", path)), { recursive: true });
-  copyFileSync(join(built, path), join(home, "dist", path));
+  writeFileSync(join(home, "dist", path), text);
 }
 
 /** Copies only the declarations that the entries reach. */
 function copyDeclarations() {
   const paths = new Set(ENTRIES.map((name) => `${name}.d.ts`));
   for (const path of paths) {
-    copy(path);
     const text = readFileSync(join(built, path), "utf8");
+    // The compiler indents by four spaces, which are a large part of the inferred types.
+    write(
+      path,
+      text.replaceAll(/^(?: {4})+/gmu, (indent) => "\t".repeat(indent.length / 4)),
+    );
     for (const [, name] of text.matchAll(/(?:from |import\()"(\.[^"]+)\.ts"/gu)) {
       paths.add(posix.join(posix.dirname(path), `${name}.d.ts`));
     }
