@@ -60,6 +60,29 @@ for (const [lateAt, name] of ["a requested challenge", "the challenge of an answ
   });
 }
 
+test("two calls that are refused together change the secret once", async (context) => {
+  const callee = new LoopbackNode(2);
+  await callee.listen();
+  context.after(() => callee.close());
+  const caller = new PeerCaller({
+    self: { ...SELF, secrets: ["a new secret", SECRET], peerAddress: "127.0.0.1:1" },
+    clock: { now: () => 0 },
+    isFresh: () => false,
+    configurationIndex: () => 0,
+    connect: (...to) => callee.network.connect(...to),
+  });
+  const ask = async (): Promise<CallOutcome["kind"]> => {
+    const conversation = caller.open(callee.member) ?? assert.fail();
+    const { kind } = await new Promise<CallOutcome>((done) =>
+      conversation.call({ method: "GET", path: VOUCH_PATH, headers: {} }, () => {}, done),
+    );
+    conversation.close();
+    return kind;
+  };
+  const together = await Promise.all([ask(), ask()]);
+  assert.deepEqual([...together, await ask()], ["refused", "refused", "answered"]);
+});
+
 for (const [name, featureLevel] of [
   ["does not support the lowest served level", LOWEST_SERVED_LEVEL - 1],
   ["has another meaning of the lowest served level", 100 * LOWEST_SERVED_LEVEL + 99],
