@@ -172,6 +172,9 @@ test("rewind takes one moment, and says what is missing", async () => {
     "rewind a b",
     "rewind a b --revision 1 --time 2026-01-31",
     "rewind a b --time noon",
+    "rewind a b --time 2026-01-31T12:00:00",
+    "rewind a b --time 10/01/2027",
+    "rewind a b --time 2027-02-31T00:00:00Z",
     "rewind a --revision 1",
     "backup --to a --journal 1s",
   ]) {

@@ -107,6 +107,9 @@ async function beginAnew(
   journal.skipTo(index);
 }
 
+/** A time without a zone would be local, while backups show theirs in UTC. */
+const TIME = /^(\d{4}-\d\d-\d\d)[T ][\d:.]+(?:Z|[+-]\d\d:?\d\d)$/u;
+
 /** Returns the moment for `rewind`. */
 export function momentOf({ revision, time }: Values): Moment {
   if ((revision === undefined) === (time === undefined)) {
@@ -116,6 +119,9 @@ export function momentOf({ revision, time }: Values): Moment {
   if (number !== undefined) return { revision: number };
   if (time === "latest") return { timeMs: Number.POSITIVE_INFINITY };
   const timeMs = Date.parse(time ?? "");
-  if (Number.isFinite(timeMs)) return { timeMs };
+  const [, day] = TIME.exec(time ?? "") ?? [];
+  // `Date.parse` takes February 31 for a day in March.
+  if (day !== undefined && Number.isFinite(timeMs) && new Date(day).toISOString().startsWith(day))
+    return { timeMs };
   throw new UsageError(`a time must be like 2026-01-31T12:00:00Z, not ${time}`);
 }

@@ -52,8 +52,9 @@ export async function* tableItems(
   yield itemsIn(table.end());
 }
 
+/** A cell keeps its quotes behind the byte order mark of a further file. */
 function isNamed(cell: string, name: string): boolean {
-  return cell.length < 2 * name.length && cell.trim().toLowerCase() === name;
+  return cell.length < 3 * name.length && cell.trim().replaceAll('"', "").toLowerCase() === name;
 }
 
 function soleColumn({ names, line }: Header, name: string): number {

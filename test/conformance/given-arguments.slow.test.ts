@@ -1,6 +1,7 @@
 /** The client ignores nothing that a caller has given: a database, a bound, a condition, a name. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import * as z from "zod";
 import type { KvClient } from "../../clients/index.ts";
 import { openKv } from "../../server/node/embed/memory/memory.ts";
 import { finished, OWNERS, ROWS } from "./every-call.ts";
@@ -233,8 +234,38 @@ test("A record is no value for its own key, but for another one", async () => {
     kv.updateJson("cart", () => record),
     INVALID,
   );
+  await assert.rejects(
+    kv.update("cart", (entry) => JSON.stringify({ ...entry, items: 2 })),
+    INVALID,
+  );
   await kv.putJson("archive", record);
   assert.deepEqual((await kv.getJson("cart"))?.value, { items: 1 });
+});
+
+test("An item is no value for a schema that would drop its value", async () => {
+  const kv = openKv(":memory:");
+  const users = kv.collection("u", z.object({ name: z.string(), credits: z.number().default(0) }));
+  await users.put("ann", { name: "Ann", credits: 50 });
+  const slip = { ...(await users.get("ann")), name: "Anna" };
+  await assert.rejects(users.put("ann", slip), { ...INVALID, message: /its value/u });
+  await assert.rejects(kv.txn().putItem(users, "ann", slip).commit(), INVALID);
+  assert.equal((await users.get("ann"))?.value.credits, 50);
+  await kv.collection("archive", z.object({ value: z.unknown() })).put("ann", Object(slip));
+});
+
+test("A schedule refuses a next that counts its calls, and not its argument", async () => {
+  const kv = openKv(":memory:");
+  let dateMs = 4_000_000_000_000;
+  const schedule = (next: () => Date) => kv.queue("q").schedule("s", 1, { next });
+  await assert.rejects(
+    schedule(() => {
+      dateMs += 3_600_000;
+      return new Date(dateMs);
+    }),
+    { ...INVALID, message: /its argument/u },
+  );
+  await schedule(() => new Date(dateMs));
+  await kv.close();
 });
 
 test("An update does not store what another write has returned", async () => {

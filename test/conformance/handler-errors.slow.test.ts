@@ -110,18 +110,38 @@ test("a handler may return committed transactions, but no lazy queries", async (
   assert.deepEqual([await kv.counter("sum").get(), runs], [2, 0]);
 });
 
-test("a lock is held until the promises within its function's promises have settled", async () => {
-  let resolve = (): void => {};
-  const late = new Promise<void>((settle) => {
-    resolve = settle;
-  });
+const NESTINGS: readonly ((work: Promise<void>) => unknown)[] = [
+  (work) => [[[[work]]]],
+  (work) => [Promise.resolve([Promise.resolve(new Set([[work]]))])],
+  (work) => new Map([["a", work]]),
+  (work) => Promise.allSettled([[work]]),
+];
+
+test("a lock is held until the promises in its function's result have settled", async () => {
   const enter = () => kv.lock("l", () => undefined, { waitMs: 0 });
-  const held = kv.lock("l", () => [Promise.resolve([Promise.resolve(new Set([late]))])]);
-  await kv.advance(1);
-  await assert.rejects(enter(), { code: "LOCK_HELD" });
-  resolve();
-  await held;
-  await enter();
+  for (const nest of NESTINGS) {
+    let resolve = (): void => {};
+    const work = new Promise<void>((settle) => {
+      resolve = settle;
+    });
+    const held = kv.lock("l", () => nest(work));
+    await kv.advance(1);
+    await assert.rejects(enter(), { code: "LOCK_HELD" }, String(nest));
+    resolve();
+    await held;
+    await enter();
+  }
+  const cycle: unknown[] = [];
+  cycle.push(cycle, Promise.resolve(cycle));
+  assert.equal(await kv.lock("l", () => cycle), cycle);
+});
+
+test("a handler fails if its result has promises at any depth", async () => {
+  const queue = kv.queue<number>("q", { maxDeliveries: 1 });
+  await queue.addMany([...NESTINGS.keys()]);
+  await queue.work(({ value }) => NESTINGS[value]?.(Promise.resolve()), { onError() {} });
+  await kv.advance(1_000);
+  assert.equal((await queue.counts()).dead, NESTINGS.length);
 });
 
 describe("a DelayedError", () => {

@@ -385,6 +385,7 @@ test("an import writes to no other database than it was told to", async () => {
     [["--database", "3"], both, /no keys in database 3/u],
     [["--database", "3"], "key,value\na,zero\n", /no keys in database 3.*--db/u],
     [[], "key,value\na,zero\nValue,Key\none,b\n", /line 3: .*header/u],
+    [[], '"key","value"\na,zero\n\ufeff"key","value"\n', /line 3: .*header/u],
   ] as const;
   for (const [flags, file, reason] of refused) {
     for (const more of [[], ["--dry-run"]]) {

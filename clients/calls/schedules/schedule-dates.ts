@@ -17,12 +17,32 @@ export function datesOf({ everyMs, every, next }: ScheduleOptions): NextDate {
     return (afterMs) => afterMs - (afterMs % intervalMs) + intervalMs;
   if (intervalMs !== undefined || next === undefined)
     throw new InvalidArgumentError("a schedule needs either every, above 0, or next");
+  if (next.length === 0 && isIterator(next))
+    throw new InvalidArgumentError("next must compute each date from its argument, not count on");
   let known: { readonly afterMs: number; readonly dateMs: number | undefined } | undefined;
   return (afterMs) => {
     // A function that counts from the present would otherwise postpone its date for ever.
     if (known?.afterMs !== afterMs) known = { afterMs, dateMs: dateAfter(next, afterMs) };
     return known.dateMs;
   };
+}
+
+/** So many later dates in a row are no chance, also for a function with random delays. */
+const ITERATED_DATES = 12;
+
+/** An iterator starts anew with each process, and so skips the dates that an outage has missed. */
+function isIterator(next: NonNullable<ScheduleOptions["next"]>): boolean {
+  let lastMs = Number.NEGATIVE_INFINITY;
+  for (let calls = 0; calls < ITERATED_DATES; calls += 1) {
+    const date = next(new Date(0)) ?? undefined;
+    if (date === undefined) return calls > 0;
+    // `dateAfter` refuses a promise, and its rejection must not end the process.
+    Promise.resolve(date).catch(() => undefined);
+    // A function that counts from the present moves on by less.
+    if (!(Number(date) >= lastMs + 1_000)) return false;
+    lastMs = Number(date);
+  }
+  return true;
 }
 
 /**
