@@ -8,6 +8,7 @@ import { commandLine } from "../testing/command-line.ts";
 import { failure } from "../testing/fake-cluster.ts";
 import type { BackupFiles, BackupSummary, JournalWriter, Moment } from "./backup-port.ts";
 import { EXIT } from "./context.ts";
+import { momentOf } from "./journal.ts";
 
 const LINE = "backup --to there --every 1h --journal 2s";
 let files: string[];
@@ -166,6 +167,8 @@ test("rewind takes one moment, and says what is missing", async () => {
   await run("rewind backups before.backup --time 2026-01-31T12:00:00Z");
   await run("rewind backups newest.backup --time latest");
   assert.deepEqual(moments, [{ revision: 7 }, { timeMs: 1_769_860_800_000 }, { timeMs: Infinity }]);
+  for (const time of ["Sat Jan 31 12:00:00 UTC 2026", "2026-01-31 13:00:00+01"])
+    assert.deepEqual(momentOf({ time }), { timeMs: 1_769_860_800_000 });
   const [missing, , complaint] = await run("rewind empty x --revision 7");
   assert.deepEqual([missing, complaint], [EXIT.absent, "there is no backup\n"]);
   for (const line of [

@@ -108,7 +108,8 @@ async function beginAnew(
 }
 
 /** A time without a zone would be local, while backups show theirs in UTC. */
-const TIME = /^(\d{4}-\d\d-\d\d)[T ][\d:.]+(?:Z|[+-]\d\d:?\d\d)$/u;
+const ZONE = /\b(?:UTC|GMT)\b|:[\d.]+ ?(?:Z|[+-]\d)/u;
+const DAY = /^\d{4}-\d\d-\d\d/u;
 
 /** Returns the moment for `rewind`. */
 export function momentOf({ revision, time }: Values): Moment {
@@ -118,10 +119,11 @@ export function momentOf({ revision, time }: Values): Moment {
   const number = wholeNumber("revision", revision);
   if (number !== undefined) return { revision: number };
   if (time === "latest") return { timeMs: Number.POSITIVE_INFINITY };
-  const timeMs = Date.parse(time ?? "");
-  const [, day] = TIME.exec(time ?? "") ?? [];
+  const text = time ?? "";
+  const timeMs = Date.parse(text);
+  const [day] = DAY.exec(text) ?? [];
   // `Date.parse` takes February 31 for a day in March.
-  if (day !== undefined && Number.isFinite(timeMs) && new Date(day).toISOString().startsWith(day))
-    return { timeMs };
-  throw new UsageError(`a time must be like 2026-01-31T12:00:00Z, not ${time}`);
+  const isDay = day === undefined || new Date(day).toJSON()?.startsWith(day);
+  if (Number.isFinite(timeMs) && ZONE.test(text) && isDay) return { timeMs };
+  throw new UsageError(`a time must have a zone, like 2026-01-31T12:00:00Z, not ${time}`);
 }

@@ -249,6 +249,7 @@ test("An item is no value for a schema that would drop its value", async () => {
   const slip = { ...(await users.get("ann")), name: "Anna" };
   await assert.rejects(users.put("ann", slip), { ...INVALID, message: /its value/u });
   await assert.rejects(kv.txn().putItem(users, "ann", slip).commit(), INVALID);
+  await assert.rejects(users.put("ann", { ...(await kv.get("u/ann")), name: "Anna" }), INVALID);
   assert.equal((await users.get("ann"))?.value.credits, 50);
   await kv.collection("archive", z.object({ value: z.unknown() })).put("ann", Object(slip));
 });
@@ -266,6 +267,29 @@ test("A schedule refuses a next that counts its calls, and not its argument", as
   );
   await schedule(() => new Date(dateMs));
   await kv.close();
+});
+
+test("A transaction takes nothing more after its commit, but can be sent again", async () => {
+  const kv = openKv(":memory:");
+  const txn = kv.txn().add("sum", 1);
+  await txn.commit();
+  assert.throws(() => txn.add("other", 1), { ...INVALID, message: /kv\.txn\(\)/u });
+  assert.throws(() => txn.ifAbsent("other"), INVALID);
+  assert.equal((await txn.commit()).results[0]?.value, "2");
+});
+
+test("No write creates an item with an empty id, and a stored one stays usable", async () => {
+  const kv = openKv(":memory:");
+  const carts = kv.collection<number>("carts");
+  await assert.rejects(carts.put("", 1), INVALID);
+  await assert.rejects(
+    carts.update("", () => 1),
+    INVALID,
+  );
+  assert.throws(() => kv.txn().putItem(carts, "", 1), INVALID);
+  await kv.putJson("carts/", 1);
+  await carts.update("", (count = 0) => count + 1);
+  assert.deepEqual([(await carts.get(""))?.value, (await carts.delete("")).deleted], [2, true]);
 });
 
 test("An update does not store what another write has returned", async () => {

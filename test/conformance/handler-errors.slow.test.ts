@@ -112,8 +112,7 @@ test("a handler may return committed transactions, but no lazy queries", async (
 
 const NESTINGS: readonly ((work: Promise<void>) => unknown)[] = [
   (work) => [[[[work]]]],
-  (work) => [Promise.resolve([Promise.resolve(new Set([[work]]))])],
-  (work) => new Map([["a", work]]),
+  (work) => [Promise.resolve([Promise.resolve([[work]])])],
   (work) => Promise.allSettled([[work]]),
 ];
 
@@ -134,6 +133,17 @@ test("a lock is held until the promises in its function's result have settled", 
   const cycle: unknown[] = [];
   cycle.push(cycle, Promise.resolve(cycle));
   assert.equal(await kv.lock("l", () => cycle), cycle);
+});
+
+test("a lock and a handler may return a cache of promises, as Map.set does", async () => {
+  const remember = () => new Map().set("never", new Promise(() => {}));
+  await kv.lock("l", remember);
+  const queue = kv.queue("q", { maxDeliveries: 1 });
+  await queue.add(1);
+  await queue.work(remember);
+  await kv.advance(1_000);
+  const { waiting, claimed, dead } = await queue.counts();
+  assert.deepEqual([waiting, claimed, dead], [0, 0, 0]);
 });
 
 test("a handler fails if its result has promises at any depth", async () => {

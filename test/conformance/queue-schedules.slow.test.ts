@@ -268,6 +268,17 @@ test("Without onError, an earlier error does not hide one with another code", as
   assert.equal(warn.mock.callCount(), 2);
 });
 
+test("A rule that reads the clock reports the dates that a stop has cost", async () => {
+  let hours = 1;
+  const next = () => new Date(beganMs + hours * 3_600_000);
+  await (await start({ next })).stop();
+  await kv.advance(8.5 * 3_600_000);
+  hours = 9;
+  await start({ next });
+  const dates = errors.splice(0).map((error) => error instanceof MissedDateError && error.date);
+  assert.deepEqual(dates, [new Date(beganMs + 3_600_000)]);
+});
+
 test("A token that cannot add jobs is refused at the start, not at the first date", async () => {
   await kv.admin.createToken({ name: "admin", admin: true });
   const roles = [{ prefix: KEY, may: ["read", "write"] }] as const;

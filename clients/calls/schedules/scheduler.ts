@@ -86,8 +86,24 @@ export class Scheduler {
       if (old !== undefined && old.next === this.#next(old.after)) return createRevision;
       // A new rule has no dates in the past, except since the first date that the old one missed.
       const after = Math.max(old?.after ?? 0, Math.min(nowMs, (old?.next ?? Infinity) - 1));
-      if ((await this.#move(stored, after)) !== undefined) return createRevision;
+      const missed = this.#dropped(old?.next, after, nowMs);
+      const moved = await (missed === undefined
+        ? this.#move(stored, after)
+        : this.#reporting(this.#move(stored, after, this.#txnInSession()), missed));
+      if (moved !== undefined) return createRevision;
     }
+  }
+
+  /** A `next` that reads the clock looks like a new rule, and has no date in the time it missed. */
+  #dropped(dateMs: number | undefined, after: number, nowMs: number): Missed | undefined {
+    if (dateMs === undefined || dateMs > nowMs || (this.#next(after) ?? Infinity) <= nowMs)
+      return undefined;
+    return (verb) => {
+      const date = new Date(dateMs);
+      const why = "the rule has changed, or next ignores its argument";
+      const message = `${this.#key} ${verb} the dates from ${date.toISOString()} until now: ${why}`;
+      return new MissedDateError(message, date, undefined, new Date(nowMs));
+    };
   }
 
   async #readFirst(): Promise<Stored> {
