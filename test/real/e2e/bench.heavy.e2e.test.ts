@@ -73,6 +73,7 @@ const RUNNING: Readonly<Record<string, RegExp>> = {
   "footprint --seconds 1 --writes 1000": /^this build.*\d MiB/mu,
   "full --keys 100 --rounds 1 --warm 0.1 --seconds 0.2": /^disk +\d/mu,
   "groups claims --rounds 1 --claims 100 --many 100": /^100 groups +\d/mu,
+  "indexes memory --items 1000 --rounds 1 --calls 100": /^delete all items: \d/mu,
   "large growth --rounds 1 --nodes 1 --only RPUSH": /^RPUSH.* \d/mu,
   "restart plain --key-count 150000": /^ {2}a start without the image: \d/mu,
   "sizes --kib 1 --clients 1 --calls write --rounds 1 --seconds 0.1": /^raft-kv +\d/mu,
