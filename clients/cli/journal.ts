@@ -108,7 +108,7 @@ async function beginAnew(
 }
 
 /** A time without a zone would be local, while backups show theirs in UTC. */
-const ZONE = /\b(?:UTC|GMT)\b|:[\d.]+ ?(?:Z|[+-]\d)/u;
+const ZONE = /\b(?:UTC|GMT|[CEMP][DS]T)\b|:[\d.]+ ?(?:Z|[+-]\d)/u;
 const DAY = /^\d{4}-\d\d-\d\d/u;
 
 /** Returns the moment for `rewind`. */
@@ -125,5 +125,7 @@ export function momentOf({ revision, time }: Values): Moment {
   // `Date.parse` takes February 31 for a day in March.
   const isDay = day === undefined || new Date(day).toJSON()?.startsWith(day);
   if (Number.isFinite(timeMs) && ZONE.test(text) && isDay) return { timeMs };
-  throw new UsageError(`a time must have a zone, like 2026-01-31T12:00:00Z, not ${time}`);
+  throw new UsageError(
+    `a time must be valid and have a zone, like 2026-01-31T12:00:00Z, not ${time}`,
+  );
 }

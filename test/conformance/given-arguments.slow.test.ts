@@ -250,8 +250,23 @@ test("An item is no value for a schema that would drop its value", async () => {
   await assert.rejects(users.put("ann", slip), { ...INVALID, message: /its value/u });
   await assert.rejects(kv.txn().putItem(users, "ann", slip).commit(), INVALID);
   await assert.rejects(users.put("ann", { ...(await kv.get("u/ann")), name: "Anna" }), INVALID);
+  await kv.queue("q").add(1);
+  const change = { id: "ann", type: "put", item: await users.get("ann") };
+  for (const wrapper of [...(await kv.queue("q").list("waiting")), change])
+    await assert.rejects(users.put("ann", { ...wrapper, name: "Anna" }), INVALID);
   assert.equal((await users.get("ann"))?.value.credits, 50);
   await kv.collection("archive", z.object({ value: z.unknown() })).put("ann", Object(slip));
+});
+
+test("An item is no value in its own collection, and no condition in another", async () => {
+  const kv = openKv(":memory:");
+  const [flags, archive] = [kv.collection<object>("flags"), kv.collection<object>("archive")];
+  await kv.txn().putItem(flags, "a", { on: true }).putItem(archive, "a", {}).commit();
+  const item = await flags.get("a");
+  await assert.rejects(flags.put("a", { ...item, note: "x" }), INVALID);
+  assert.throws(() => kv.txn().ifItem(archive, "a", item), INVALID);
+  const txn = kv.txn().ifItem(kv.collection("flags"), "a", item);
+  assert.equal((await txn.putItem(archive, "a", { ...item }).commit()).succeeded, true);
 });
 
 test("A schedule refuses a next that counts its calls, and not its argument", async () => {

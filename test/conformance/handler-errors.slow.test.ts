@@ -154,6 +154,20 @@ test("a handler fails if its result has promises at any depth", async () => {
   assert.equal((await queue.counts()).dead, NESTINGS.length);
 });
 
+test("a worker reports a backoff that is no number", async () => {
+  for (const backoff of ["1h", undefined, Promise.resolve(1)]) {
+    const queue = kv.queue(`of ${backoff}`, { maxDeliveries: 1 });
+    const messages: string[] = [];
+    await queue.add(1);
+    await queue.work(() => assert.fail("no mail"), {
+      backoffMs: Object(() => backoff),
+      onError: (error) => messages.push(String(error)),
+    });
+    await kv.advance(100);
+    assert.match(messages.join(), /no mail.*backoffMs must return/u);
+  }
+});
+
 describe("a DelayedError", () => {
   test("returns the job after its time, with its id and failure, and counts nothing", async () => {
     const queue = kv.queue("q", { maxDeliveries: 2 });

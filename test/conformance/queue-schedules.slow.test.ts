@@ -279,6 +279,19 @@ test("A rule that reads the clock reports the dates that a stop has cost", async
   assert.deepEqual(dates, [new Date(beganMs + 3_600_000)]);
 });
 
+test("A rule that moves its date into the past reports that date", async () => {
+  const daily = (hour: number) => {
+    const cron = new Cron(`0 ${hour} * * *`, { timezone: "UTC" });
+    return { next: (after: Date) => cron.nextRun(after) };
+  };
+  await (await start(daily(9))).stop();
+  await kv.advance(8.5 * 3_600_000);
+  await (await start(daily(8))).stop();
+  await start(daily(10));
+  const dates = errors.splice(0).map((error) => error instanceof MissedDateError && error.date);
+  assert.deepEqual(dates, [new Date(beganMs + 8 * 3_600_000)]);
+});
+
 test("A token that cannot add jobs is refused at the start, not at the first date", async () => {
   await kv.admin.createToken({ name: "admin", admin: true });
   const roles = [{ prefix: KEY, may: ["read", "write"] }] as const;

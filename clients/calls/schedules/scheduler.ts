@@ -86,7 +86,7 @@ export class Scheduler {
       if (old !== undefined && old.next === this.#next(old.after)) return createRevision;
       // A new rule has no dates in the past, except since the first date that the old one missed.
       const after = Math.max(old?.after ?? 0, Math.min(nowMs, (old?.next ?? Infinity) - 1));
-      const missed = this.#dropped(old?.next, after, nowMs);
+      const missed = old && this.#dropped(old, after, nowMs);
       const moved = await (missed === undefined
         ? this.#move(stored, after)
         : this.#reporting(this.#move(stored, after, this.#txnInSession()), missed));
@@ -94,10 +94,15 @@ export class Scheduler {
     }
   }
 
-  /** A `next` that reads the clock looks like a new rule, and has no date in the time it missed. */
-  #dropped(dateMs: number | undefined, after: number, nowMs: number): Missed | undefined {
-    if (dateMs === undefined || dateMs > nowMs || (this.#next(after) ?? Infinity) <= nowMs)
-      return undefined;
+  /**
+   * A new rule may lack an overdue date of the old one, or move a coming one into the past. A
+   * `next` that reads the clock looks like a new rule.
+   */
+  #dropped(old: Cursor, after: number, nowMs: number): Missed | undefined {
+    const { next = Infinity } = old;
+    const dateMs = next <= nowMs ? next : (this.#next(old.after) ?? Infinity);
+    const comingMs = this.#next(after) ?? Infinity;
+    if (dateMs > nowMs || comingMs <= Math.max(next, nowMs)) return undefined;
     return (verb) => {
       const date = new Date(dateMs);
       const why = "the rule has changed, or next ignores its argument";
