@@ -46,7 +46,7 @@ test("a queue that nobody works, and a dead letter", async () => {
       const [job] = await queue.receive();
       await job?.release({ error: "no such user" });
       await alerts(cluster, calm, "RaftKvDeadLetters", scrape);
-      if (deadLetter === "failed") await kv.delete(deadLetter);
+      if (deadLetter === "failed") await kv.delete(deadLetter, { collections: true });
     }
     await kv.close();
     // The id of this job says that it was added in 1970.
