@@ -503,8 +503,10 @@ export class Specification {
       case "condition-failed": {
         const key = keyOfCondition(asked);
         const now = key === undefined ? undefined : this.#versions.find(key);
-        const isGone = result.current !== undefined && now?.revision !== result.currentRevision;
-        return isGone ? { ...result, current: "omitted" } : this.#guarded(result, intent);
+        if (result.current === undefined) return result;
+        // A retry shows the record also if it was too large for the first answer of an expiry.
+        const current = now?.revision === result.currentRevision ? now : "omitted";
+        return this.#guarded({ ...result, current }, intent);
       }
       case "put":
       case "deleted": {
