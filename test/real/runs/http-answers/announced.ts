@@ -43,6 +43,16 @@ export const ANNOUNCED: readonly Announced[] = [
     call: `GET ${path}`,
     added: path === "/v1/quotas" ? /,"bytes":\d+/gu : /(?<="type":"stream"),"bytes":\d+/gu,
   })),
+  ...["GET", "HEAD"].map((method) => ({
+    reason: "The limits of a queue have a tag for If-Match.",
+    call: `${method} /v1/jobs/:name/limits`,
+    added: /; ETag: "[^"]*"/u,
+  })),
+  {
+    reason: "A quota shows a prefix that is not UTF-8.",
+    call: "GET /v1/quotas",
+    added: /,"prefixBase64":"[^"]*"/gu,
+  },
   {
     reason: "The deletion of a range must say what becomes of collections.",
     sendsInstead: (sent) => {
