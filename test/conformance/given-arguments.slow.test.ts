@@ -250,10 +250,14 @@ test("An item is no value for a schema that would drop its value", async () => {
   await assert.rejects(users.put("ann", slip), { ...INVALID, message: /its value/u });
   await assert.rejects(kv.txn().putItem(users, "ann", slip).commit(), INVALID);
   await assert.rejects(users.put("ann", { ...(await kv.get("u/ann")), name: "Anna" }), INVALID);
-  await kv.queue("q").add(1);
+  await kv.queue("q").add({ credits: 50 });
   const change = { id: "ann", type: "put", item: await users.get("ann") };
   for (const wrapper of [...(await kv.queue("q").list("waiting")), change])
     await assert.rejects(users.put("ann", { ...wrapper, name: "Anna" }), INVALID);
+  const { revision: _revision, ...rest } = slip;
+  await assert.rejects(users.put("ann", rest), INVALID);
+  await users.put("ann", { ...slip, ...slip.value, name: "Anna" });
+  await users.put("bob", Object({ name: "Bob", value: 12, revision: 3 }));
   assert.equal((await users.get("ann"))?.value.credits, 50);
   await kv.collection("archive", z.object({ value: z.unknown() })).put("ann", Object(slip));
 });

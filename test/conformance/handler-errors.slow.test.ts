@@ -155,7 +155,7 @@ test("a handler fails if its result has promises at any depth", async () => {
 });
 
 test("a worker reports a backoff that is no number", async () => {
-  for (const backoff of ["1h", undefined, Promise.resolve(1)]) {
+  for (const backoff of ["1h", undefined, null, false, "", Promise.resolve(1)]) {
     const queue = kv.queue(`of ${backoff}`, { maxDeliveries: 1 });
     const messages: string[] = [];
     await queue.add(1);
@@ -166,6 +166,14 @@ test("a worker reports a backoff that is no number", async () => {
     await kv.advance(100);
     assert.match(messages.join(), /no mail.*backoffMs must return/u);
   }
+});
+
+test("a backoff that has already passed delivers the job again at once", async () => {
+  const queue = kv.queue("q", { maxDeliveries: 2 });
+  await queue.add(1);
+  await queue.work(() => assert.fail("no mail"), { backoffMs: () => -1, onError() {} });
+  await kv.advance(100);
+  assert.match((await deadErrors(queue)).join(), /no mail/u);
 });
 
 describe("a DelayedError", () => {
