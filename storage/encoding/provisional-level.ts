@@ -20,7 +20,7 @@ const MEANINGS: ReadonlyMap<number, number> = new Map([
   [12, 1201],
   // Final: release 2.0.0.
   [13, 1305],
-  // Provisional.
+  // Final: release 3.0.0.
   [14, 1411],
 ]);
 

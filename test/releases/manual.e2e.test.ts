@@ -8,6 +8,7 @@ import { rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { promisify } from "node:util";
+import { KvClient } from "../../clients/index.ts";
 import {
   everybodyReady,
   PATIENCE_MS,
@@ -20,12 +21,17 @@ import { Values } from "./pattern.ts";
 import { compilerErrors, homeOfPrograms, MANUAL } from "./programs.ts";
 import { withRedis } from "./protocols.ts";
 
+/** An embedded node logs this if a busy machine has not scheduled its process. */
+const STALL = /^\{"level":"warn",.*"event":"stall",.*\n/gmu;
+
 const programs = snippetsOf(MANUAL);
 
 const cluster = await startCluster({ nodes: 1 });
 await everybodyReady(cluster);
 const home = homeOfPrograms();
+const kv = new KvClient({ endpoints: cluster.node(1).client });
 after(async () => {
+  await kv.close();
   await cluster.endAll("SIGKILL");
   cluster.dispose();
   rmSync(home, { recursive: true, force: true });
@@ -63,6 +69,7 @@ for (const [at, { text, answer }] of programs.entries()) {
   const [, run = {}] = Object.entries(RUNS).find(([words]) => text.includes(words)) ?? [];
   test(`Program ${at + 1} of the manual runs, and ends`, async () => {
     assert.equal(await withRedis(cluster.node(1).redis, (ask) => ask("FLUSHALL")), "+OK");
+    for (const { name } of await kv.admin.indexes()) await kv.admin.dropIndex(name);
     const whole = [run.before ?? "", moved(text), run.after ?? "", "await kv.close();"];
     writeFileSync(join(home, "program.mjs"), withoutTypes(whole.join("\n")));
     const { stdout, stderr } = await promisify(execFile)(
@@ -71,6 +78,7 @@ for (const [at, { text, answer }] of programs.entries()) {
       { cwd: home, timeout: PATIENCE_MS, killSignal: "SIGKILL" },
     );
     const expected = run.prints ?? answer ?? "";
-    assert.ok(new Values().match(expected, stdout + stderr), `${text}\nprints\n${stdout}${stderr}`);
+    const printed = (stdout + stderr).replaceAll(STALL, "");
+    assert.ok(new Values().match(expected, printed), `${text}\nprints\n${printed}`);
   });
 }

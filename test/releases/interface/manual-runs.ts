@@ -5,6 +5,9 @@ export const GIVEN_TYPES = `
   declare const ClientClosedError: typeof import("raft-kv/client").ClientClosedError;
   declare const kv: import("raft-kv/client").KvClient;
   declare const z: typeof import("zod").z;
+  type ZodText = import("zod").ZodString;
+  declare const person: import("zod").ZodObject<{ email: ZodText; team: ZodText }>;
+  declare const withPlan: import("zod").ZodObject<{ plan: import("zod").ZodDefault<ZodText> }>;
   type Transaction = import("raft-kv/client").Transaction;
   declare const MyEngine: new () => import("raft-kv/engine").Engine;
   declare const test: typeof import("node:test").test;
@@ -23,8 +26,10 @@ export const GIVEN_VALUES = `
   import { z } from "zod";
   const endpoints = ["127.0.0.1:8001"];
   const [kv, other] = [1, 2].map(() => new KvClient({ endpoints }));
+  const person = z.object({ email: z.string(), team: z.string() });
+  const withPlan = person.extend({ plan: z.string().default("free") });
   Object.assign(globalThis, {
-    KvClient, ClientClosedError, kv, z, endpoints, sleep, other,
+    KvClient, ClientClosedError, kv, z, endpoints, sleep, other, person, withPlan,
     id: 17, cents: 25, address: "mail.example", token: "t", user: "ann",
     render: async (page) => "page " + page,
     until: async (holds) => { while (!(await holds())) await sleep(10); },
@@ -76,7 +81,7 @@ export const RUNS: Readonly<Record<string, Run>> = {
     after: "console.log(lamp, desk.value);",
     prints: "undefined 90\n",
   },
-  "const users": {
+  'users.get("ann")': {
     after: "console.log(ann.value.roles, ann.value.joined instanceof Date);",
     prints: "Set(1) { 'admin' } true\n",
   },
@@ -88,6 +93,20 @@ export const RUNS: Readonly<Record<string, Run>> = {
     prints: "blue\n",
   },
   "kv.counter(": { before: "await kv.close();", prints: "not counted: CLIENT_CLOSED\n" },
+  "users.createIndexes": {
+    after: "console.log(ann.id, page.items.length, size);",
+    prints: "ann 1 1\n",
+  },
+  "all.items()": {
+    before: 'await kv.putJson("users/ann", { email: "a", team: "red" });',
+    after: 'await show("users/ann");',
+    prints: '{"email":"a","team":"red","plan":"free"}\n',
+  },
+  byPlan: {
+    before: 'await kv.putJson("users/ann", { email: "a", team: "red", plan: "pro" });',
+    after: 'console.log(await planned.count("byPlan", ["pro"]));',
+    prints: "1\n",
+  },
   checkEngine: {
     before: `import { SkipListEngine as MyEngine } from "raft-kv/engine";
       const test = (_name, check) => check();`,
