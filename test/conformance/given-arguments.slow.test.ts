@@ -264,7 +264,8 @@ test("An item is no value for a schema that would drop its value", async () => {
 
 test("An item is no value in its own collection, and no condition in another", async () => {
   const kv = openKv(":memory:");
-  const [flags, archive] = [kv.collection<object>("flags"), kv.collection<object>("archive")];
+  const flags = kv.collection<object>("flags");
+  const archive = kv.collection<object>("archive");
   await kv.txn().putItem(flags, "a", { on: true }).putItem(archive, "a", {}).commit();
   const item = await flags.get("a");
   await assert.rejects(flags.put("a", { ...item, note: "x" }), INVALID);
