@@ -104,7 +104,8 @@ async function json(trip: Trip): Promise<void> {
 
 async function serialized({ kv, key, random }: Trip): Promise<void> {
   const value = random.rich();
-  const id = random.text();
+  // No item can be put under an empty id.
+  const id = random.text() || "empty";
   for (const serializer of [superjson, devalue]) {
     const options = { serializer, storeParsed: random.below(2) === 0 };
     const items = kv.collection(key, random.oneOf([undefined, z.unknown()]), options);
