@@ -148,6 +148,15 @@ test("A changed rule keeps a date that was missed during its deploy", async () =
   assert.deepEqual(await jobsAfter(5), [30, 40]);
 });
 
+test("A changed rule reports the missed date that it lacks, also if its own is due", async () => {
+  await (await start({ every: "30s" })).stop();
+  await kv.advance(45_000);
+  await start({ every: "40s" });
+  assert.deepEqual(await jobsAfter(5), [40]);
+  const missed = errors.splice(0).map((error) => [Object(error).date, Object(error).until]);
+  assert.deepEqual(missed, [[new Date(beganMs + 30_000), new Date(beganMs + 39_999)]]);
+});
+
 test("A second call in one client replaces the first", async () => {
   await start({ every: "1s" }, kv);
   await kv.queue("q").schedule("s", "new", { every: "10s" });

@@ -102,12 +102,13 @@ export class Scheduler {
     const { next = Infinity } = old;
     const dateMs = next <= nowMs ? next : (this.#next(old.after) ?? Infinity);
     const comingMs = this.#next(after) ?? Infinity;
-    if (dateMs > nowMs || comingMs <= Math.max(next, nowMs)) return undefined;
+    if (dateMs > nowMs || comingMs <= next) return undefined;
     return (verb) => {
       const date = new Date(dateMs);
       const why = "the rule has changed, or next ignores its argument";
-      const message = `${this.#key} ${verb} the dates from ${date.toISOString()} until now: ${why}`;
-      return new MissedDateError(message, date, undefined, new Date(nowMs));
+      const until = new Date(Math.min(nowMs, comingMs - 1));
+      const dates = `the dates from ${date.toISOString()} until ${until.toISOString()}`;
+      return new MissedDateError(`${this.#key} ${verb} ${dates}: ${why}`, date, undefined, until);
     };
   }
 
