@@ -262,3 +262,19 @@ test("A collection can store JSON although its client has a serializer", async (
   await kv.collection("c", undefined, { serializer: false }).put("a", [1]);
   assert.deepEqual((await kv.get("c/a"))?.value, [1]);
 });
+
+test("A worker reports a transaction that onAcknowledged returns without a commit", async (t) => {
+  const { kv } = open(t);
+  const queue = kv.queue("q");
+  await queue.addMany(["forgotten", "committed"]);
+  const errors: unknown[] = [];
+  await queue.work(() => {}, {
+    onAcknowledged: async ({ value }) => {
+      const txn = kv.txn().add("done", 1);
+      return value === "committed" ? txn.commit() : txn;
+    },
+    onError: (error, job) => errors.push([Object(error).code, job?.value]),
+  });
+  await kv.advance(0);
+  assert.deepEqual(errors, [["INVALID_ARGUMENT", "forgotten"]]);
+});
