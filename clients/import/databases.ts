@@ -1,17 +1,18 @@
 /** Keeps an import to the databases that its options name. */
+import { mapped } from "../calls/iteration.ts";
 import { badPlace, invalid, type ReadItem, type ReadItems } from "./record.ts";
 
-async function* mapped(chunks: ReadItems, change: (item: ReadItem) => ReadItem): ReadItems {
+function changeEach(chunks: ReadItems, change: (item: ReadItem) => ReadItem): ReadItems {
   function* changed(items: Iterable<ReadItem>): Generator<ReadItem> {
     for (const item of items) yield change(item);
   }
-  for await (const items of chunks) yield changed(items);
+  return mapped(chunks, async (items) => changed(items));
 }
 
 /** Leaves out the records of other databases. Those of `database` go to that of the client. */
 export async function* ofDatabase(chunks: ReadItems, database: number, from: number): ReadItems {
   const seen = new Set<number>();
-  yield* mapped(chunks, (item) => {
+  yield* changeEach(chunks, (item) => {
     const { record } = item;
     if (typeof record !== "object") return item;
     const { db = 0 } = record;
@@ -25,7 +26,7 @@ export async function* ofDatabase(chunks: ReadItems, database: number, from: num
 /** An import into another database than 0 may neither write elsewhere, nor merge two databases. */
 export function intoDatabase(chunks: ReadItems, target: number): ReadItems {
   const seen = new Set<number>();
-  return mapped(chunks, (item) => {
+  return changeEach(chunks, (item) => {
     if (typeof item.record !== "object") return item;
     const { db } = item.record;
     seen.add(db ?? 0);
