@@ -16,6 +16,7 @@ import {
   text,
   whole,
   wordLike,
+  yes,
 } from "./contract/schema.ts";
 
 // A page would load the values of these parts at once, so only their types are exported here.
@@ -200,6 +201,8 @@ const errorFields = {
   leader: optional(text),
   /** The name of the index that has refused a write. */
   index: optional(text),
+  /** The key that has no value has a queue or a type of Redis. */
+  collection: optional(yes),
 } as const;
 interface ErrorParts extends Infer<typeof errorFields> {}
 export const errorSchema: Schema<ErrorParts> = object(errorFields);

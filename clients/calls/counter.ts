@@ -2,23 +2,27 @@
  * A number that many clients can increase at once. No addition is lost, and none is applied twice.
  */
 
+import { errorBodySchema } from "../contract.ts";
 import { limitArguments } from "../encoding/argument-count.ts";
 import { copyOfKey, type Key } from "../encoding/key.ts";
 import { UnexpectedResponseError } from "../errors.ts";
 import type { GuardedOptions, ReadOptions } from "../options.ts";
+import type { ClusterCaller } from "../transport/caller.ts";
+import { getEntry } from "./get.ts";
 import type { Transaction } from "./transaction.ts";
-import type { KeyCalls } from "./update.ts";
 
-interface Client extends Pick<KeyCalls, "get"> {
+interface Client {
   txn(): Transaction;
 }
 
 export class Counter {
   readonly #kv: Client;
+  readonly #caller: ClusterCaller;
   readonly #key: Key;
 
-  constructor(kv: Client, key: Key) {
+  constructor(kv: Client, caller: ClusterCaller, key: Key) {
     this.#kv = kv;
+    this.#caller = caller;
     this.#key = copyOfKey(key);
   }
 
@@ -28,8 +32,8 @@ export class Counter {
     return toNumber(results[0].value, "applied");
   }
 
-  async get(options?: ReadOptions): Promise<number> {
-    const entry = await this.#kv.get(this.#key, options);
+  async get(options: ReadOptions = {}): Promise<number> {
+    const entry = await getEntry(this.#caller, this.#key, options, refuseCollection);
     return entry === undefined ? 0 : toNumber(entry.value, "not_applied");
   }
 }
@@ -38,6 +42,12 @@ limitArguments(Counter.prototype, {
   1: ["get"],
   2: ["add"],
 });
+
+function refuseCollection(body: unknown): void {
+  if (!errorBodySchema.accepts(body) || body.error.collection === undefined) return;
+  const message = "the key has a queue or a type of Redis, and no counter";
+  throw new UnexpectedResponseError(message, { outcome: "not_applied" });
+}
 
 /** A counter has 64 bits, and a JavaScript number 53. `kv.txn().add()` returns all digits. */
 function toNumber(stored: unknown, outcome: "applied" | "not_applied"): number {

@@ -409,3 +409,37 @@ test("The error for a secret in place of a token's id does not repeat the secret
     message: /^(?!.*rkv_secret).*its id/u,
   });
 });
+
+test("A record is no value for its own key, also if that key is given as bytes", async () => {
+  const kv = openKv(":memory:");
+  const key = Buffer.from("cart");
+  await kv.putJson(key, { items: 1 });
+  const record = await kv.getJson(key);
+  await assert.rejects(kv.putJson(key, record), { ...INVALID, message: /its value/u });
+  await assert.rejects(
+    kv.update(key, (entry) => JSON.stringify({ ...entry, items: 2 })),
+    INVALID,
+  );
+  await kv.putJson(Buffer.from("archive"), record);
+});
+
+test("A counter does not read a queue as 0", async () => {
+  const kv = openKv(":memory:");
+  await kv.queue("mails").add(1);
+  await assert.rejects(kv.counter("mails").get(), { code: "UNEXPECTED_RESPONSE" });
+  assert.deepEqual([await kv.counter("free").get(), await kv.get("mails")], [0, undefined]);
+});
+
+test("Neither a deletion nor the close overtakes the put of an item", async () => {
+  const kv = openKv(":memory:");
+  await kv.put("session", "open");
+  for (const schema of [undefined, z.object({ on: z.boolean() })]) {
+    const items = kv.collection("items", schema);
+    await Promise.all([items.put("a", { on: true }), items.delete("a")]);
+    assert.equal(await items.get("a"), undefined);
+
+    const other = kv.another();
+    await Promise.all([other.collection("items", schema).put("b", { on: true }), other.close()]);
+    assert.deepEqual((await items.get("b"))?.value, { on: true });
+  }
+});

@@ -34,6 +34,8 @@ export interface ErrorExtras {
   readonly leader?: string | undefined;
   /** The index that has refused a write. */
   readonly index?: string | undefined;
+  /** The key that has no value has a collection. */
+  readonly collection?: true | undefined;
   readonly allow?: string | undefined;
   /** How the read was confirmed. */
   readonly used?: Used | undefined;
@@ -63,8 +65,8 @@ export function errorHeaders(code: ErrorCode, extras: ErrorExtras): Record<strin
 
 export function errorJson(code: ErrorCode, message: string, extras: ErrorExtras): string {
   const { outcome, retryable } = ERRORS[code];
-  const { leader, index } = extras;
-  const error = JSON.stringify({ code, message, outcome, retryable, leader, index });
+  const { leader, index, collection } = extras;
+  const error = JSON.stringify({ code, message, outcome, retryable, leader, index, collection });
   return `{"error":${error}}`;
 }
 

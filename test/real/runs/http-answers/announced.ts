@@ -37,6 +37,11 @@ export const ANNOUNCED: readonly Announced[] = [
     reason: "The deletion of a key refuses a collection, unless it has the new parameter.",
     leavesOut: deletesCollection,
   },
+  ...["/v1/kv/:key", "/v1/kv"].map((path) => ({
+    reason: "A key without a value says that it has a collection.",
+    call: `GET ${path}`,
+    added: /,"collection":true/u,
+  })),
   { reason: "A delayed job keeps its date.", call: "GET /v1/export", added: /,"dueAt":[^,}]+/gu },
   ...["/v1/export", "/v1/keys", "/v1/collections/:key", "/v1/quotas"].map((path) => ({
     reason: "A queue stores its clock, and so has more bytes.",
