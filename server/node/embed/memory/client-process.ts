@@ -40,9 +40,12 @@ export class ClientProcess {
   async stall(pass: () => Promise<void>): Promise<void> {
     const waiting: (() => void)[] = [];
     this.#waiting = waiting;
-    await pass();
-    this.#waiting = undefined;
-    for (const run of waiting) run();
+    try {
+      await pass();
+    } finally {
+      this.#waiting = undefined;
+      for (const run of waiting) run();
+    }
   }
 
   /** Resolves with the answer once the process runs. */

@@ -108,3 +108,13 @@ test("stores share nothing, and each has its limits", async () => {
 test("any other address is one of a cluster", () => {
   assert.deepEqual(openKv("127.0.0.1:8001").endpoints, ["http://127.0.0.1:8001"]);
 });
+
+test("Time advances only by a number of milliseconds", async () => {
+  const kv = openKv(":memory:");
+  await kv.put("k", "v", { ttl: "1m" });
+  for (const wrong of ["2m", "60000", undefined, -1, Number.NaN, Number.POSITIVE_INFINITY]) {
+    await assert.rejects(kv.advance(wrong as never), { code: "INVALID_ARGUMENT" });
+    await assert.rejects(kv.stall(wrong as never), { code: "INVALID_ARGUMENT" });
+  }
+  assert.equal((await kv.get("k"))?.ttlMs, 60_000);
+});
