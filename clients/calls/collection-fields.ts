@@ -9,7 +9,7 @@
 import { isSame } from "../encoding/difference.ts";
 import { InvalidArgumentError } from "../errors.ts";
 
-type Fields = Record<string, unknown>;
+export type Fields = Record<string, unknown>;
 export type Path = readonly (string | number)[];
 
 /** A stored field that `holder`, a part of the new value, lacks. */

@@ -2,13 +2,12 @@
  * A number that many clients can increase at once. No addition is lost, and none is applied twice.
  */
 
-import { errorBodySchema } from "../contract.ts";
 import { limitArguments } from "../encoding/argument-count.ts";
 import { copyOfKey, type Key } from "../encoding/key.ts";
 import { UnexpectedResponseError } from "../errors.ts";
 import type { GuardedOptions, ReadOptions } from "../options.ts";
 import type { ClusterCaller } from "../transport/caller.ts";
-import { getEntry } from "./get.ts";
+import { getEntry, hasCollection } from "./get.ts";
 import type { Transaction } from "./transaction.ts";
 
 interface Client {
@@ -44,7 +43,7 @@ limitArguments(Counter.prototype, {
 });
 
 function refuseCollection(body: unknown): void {
-  if (!errorBodySchema.accepts(body) || body.error.collection === undefined) return;
+  if (!hasCollection(body)) return;
   const message = "the key has a queue or a type of Redis, and no counter";
   throw new UnexpectedResponseError(message, { outcome: "not_applied" });
 }

@@ -1,5 +1,5 @@
 /** The read of one value, for `kv.get` and for counters. */
-import { recordSchema } from "../contract.ts";
+import { errorBodySchema, recordSchema } from "../contract.ts";
 import { READ } from "../encoding/arguments.ts";
 import { decode, decodeEntry } from "../encoding/decode.ts";
 import { type Key, keyPath, withQuery } from "../encoding/key.ts";
@@ -18,4 +18,9 @@ export async function getEntry(
   const path = withQuery(keyPath(key), readParameters(wanted));
   const answer = await caller.read({ name: "get", path, onAbsent }, wanted);
   return answer && decodeEntry(decode(recordSchema, answer.body));
+}
+
+/** Whether a NOT_FOUND is that of a key with a queue or a type of Redis. */
+export function hasCollection(body: unknown): boolean {
+  return errorBodySchema.accepts(body) && body.error.collection === true;
 }

@@ -94,6 +94,11 @@ test("an update of a key with a collection fails at once", async () => {
     message: /use changeElements/u,
   });
   assert.equal(calls, 1);
+  await assert.rejects(
+    client.update("updated", () => null),
+    { code: "INVALID_ARGUMENT" },
+  );
+  assert.equal(await client.update("updated", () => undefined), undefined);
 });
 
 test("undo does not say that a collection is back which a value has replaced", async () => {

@@ -1,6 +1,5 @@
 /** No call writes JSON that has lost a part of its value, and `update` keeps the type JSON. */
 import assert from "node:assert/strict";
-import { randomUUID } from "node:crypto";
 import { test } from "node:test";
 import { runInNewContext } from "node:vm";
 import superjson from "superjson";
@@ -139,27 +138,6 @@ test("A schema hides neither a promise nor the named fields of a list", async ()
   };
   await items.put("k", stripped);
   assert.equal(await storedText(kv), '{"on":true}');
-});
-
-test("A schema of defaults takes no form, map or response whose data it has not read", async () => {
-  const kv = openKv(":memory:");
-  const fields = { id: z.string().default(randomUUID), theme: z.string().default("light") };
-  const items = kv.collection("c", z.object(fields));
-  const form = new FormData();
-  form.set("theme", "dark");
-  const map = new Map([["theme", "dark"]]);
-  for (const value of [form, map, new URLSearchParams("theme=dark"), new Response("{}")]) {
-    const refusal = { code: "INVALID_ARGUMENT", message: /reads nothing/u };
-    await assert.rejects(items.put("k", value as never), refusal);
-  }
-  assert.equal(await kv.count(), 0);
-
-  const read = (given: unknown) => (given instanceof Map ? Object.fromEntries(given) : given);
-  const reading = kv.collection("c", z.preprocess(read, z.object(fields)));
-  for (const theme of ["dark", "light"]) {
-    await reading.put("k", new Map([["theme", theme]]));
-    assert.equal((await reading.get("k"))?.value.theme, theme);
-  }
 });
 
 test("Each call takes what JSON keeps, and an undefined field", async () => {

@@ -271,7 +271,7 @@ test("A worker reports a transaction that onAcknowledged returns without a commi
   await queue.work(() => {}, {
     onAcknowledged: async ({ value }) => {
       const txn = kv.txn().add("done", 1);
-      return value === "committed" ? txn.commit() : txn;
+      return value === "committed" ? txn.commit() : [txn];
     },
     onError: (error, job) => errors.push([Object(error).code, job?.value]),
   });
