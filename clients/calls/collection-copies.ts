@@ -19,6 +19,8 @@ export interface Hiding {
   readonly copy: Fields;
   /** Undefined if only the object can read it. */
   readonly data: Fields | undefined;
+  /** What the caller should give in its place. */
+  readonly cure: string;
 }
 
 /** Returns the value of an item, a record, a job or a change. */
@@ -50,60 +52,89 @@ export function hidingIn(input: unknown, output: unknown, unwrap: Unwrap): reado
 }
 
 function hiddenIn(value: Fields, copy: Fields, unwrap: Unwrap): Omit<Hiding, "path"> | undefined {
-  const { toJSON, bodyUsed } = value;
   if ("get" in value && Symbol.iterator in value) {
     const entries = Array.from<unknown>(Object(value)).filter((entry) => Array.isArray(entry));
-    return { value, copy, data: Object.fromEntries(entries) };
+    return { value, copy, data: Object.fromEntries(entries), cure: "Object.fromEntries of it" };
   }
-  const isPicked = (): boolean => Object.keys(copy).some((name) => name in value);
-  const inner = typeof toJSON === "function" ? toJSON.call(value, "") : unwrap(value, copy);
-  if (!isRecord(inner)) {
-    const isSealed = bodyUsed === false || hasPrivateFields(value);
-    return isSealed && !isPicked() ? { value, copy, data: undefined } : undefined;
+  const { toJSON } = value;
+  const isModel = typeof toJSON === "function" && !ArrayBuffer.isView(value);
+  const inner = isModel ? toJSON.call(value, "") : unwrap(value, copy);
+  if (isRecord(inner)) {
+    const lacking = Object.entries(inner).filter(([name]) => value[name] === undefined);
+    const cure = isModel ? "its toJSON()" : "its value, if it is an item, a record or a job";
+    if (lacking.length === 0) return undefined;
+    return { value, copy, data: Object.fromEntries(lacking), cure };
   }
-  // A `toJSON` may add derived fields, which a strict or a loose schema would not ignore.
-  const takesAll = toJSON === undefined || !isPicked();
-  const lacking = Object.entries(inner).filter(
-    ([name]) => value[name] === undefined && (takesAll || name in copy),
-  );
-  return lacking.length === 0 ? undefined : { value, copy, data: Object.fromEntries(lacking) };
+  if (!isOpaque(value) || Object.keys(copy).some((name) => name in value)) return undefined;
+  return { value, copy, data: undefined, cure: "its content as a plain object" };
+}
+
+/** An error has its data in fields, of which a schema may want none. */
+function isOpaque(value: object): boolean {
+  if (isRecord(value)) return Symbol.asyncIterator in value || hasPrivateFields(value);
+  const { length, size = length } = Object(value);
+  return size !== 0 && !(value instanceof Error);
 }
 
 /**
- * Runs the schema on plain objects in place of the hiding ones. Their data is lost if the fields
- * alone give the same output, and the fields with that data give another.
+ * Runs the schema on other objects in place of the hiding ones. Their data is lost if the schema
+ * calls no method, their fields alone give the same output, and the fields with the data do not.
  */
 export async function refuseUnread(
   input: unknown,
   hiding: readonly Hiding[],
   parse: ItemUpdate["parse"],
 ): Promise<void> {
-  const first = await parse(input);
-  const second = await parse(input);
-  const isSameWith = (plain: (one: Hiding) => Fields): Promise<boolean> =>
-    parse(hiding.reduce((whole, one) => replaced(whole, one.path, plain(one)), input)).then(
-      (output) => agrees(output, first, second),
-      // A schema that was written for such an input may throw at a plain object.
-      () => false,
+  // A schema that was written for such an input may throw at another object.
+  const parseWith = (other: (one: Hiding) => object) =>
+    parse(hiding.reduce((whole, one) => replaced(whole, one.path, other(one)), input)).catch(
+      String,
     );
-  if (!(await isSameWith(fieldsOf))) return;
-  const sealed = hiding.find(({ data }) => data === undefined);
-  if (!sealed && (await isSameWith((one) => ({ ...fieldsOf(one), ...one.data })))) return;
-  const { path = [], value } = sealed ?? hiding[0] ?? {};
+  let isCalled = false;
+  const first = await parse(input);
+  const second = await parseWith(({ value }) =>
+    notingCalls(value, () => {
+      isCalled = true;
+    }),
+  );
+  if (isCalled || typeof second === "string") return;
+  const isSameWith = async (more: (one: Hiding) => Fields | undefined): Promise<boolean> =>
+    agrees(await parseWith((one) => ({ ...fieldsOf(one), ...more(one) })), first, second);
+  if (!(await isSameWith(() => undefined))) return;
+  // A `toJSON` may add derived fields, which a strict or a loose schema would not ignore.
+  const strips = await isSameWith(() => ({ "unknown field": 0 }));
+  const wantedIn = ({ value, copy, data = {} }: Hiding): Fields =>
+    strips || !("toJSON" in value) ? data : picked(data, Object.keys(copy));
+  const opaque = hiding.find(({ data }) => data === undefined);
+  if (opaque === undefined && (await isSameWith(wantedIn))) return;
+  const { path = [], value, cure } = opaque ?? hiding[0] ?? {};
   const place = path.length === 0 ? "" : `${path.join(".")}: `;
   throw new InvalidArgumentError(
-    `${place}the schema does not read the data in this ${shown(value)}; give a plain object, such as its value, entries or JSON`,
+    `${place}the schema does not read the data in this ${shown(value)}; give ${cure}`,
   );
+}
+
+function notingCalls(value: Fields, onCall: () => void): object {
+  const get = (_: object, name: string): unknown => {
+    const part = value[name];
+    if (typeof part !== "function" || name === "constructor") return part;
+    return (...given: readonly unknown[]) => {
+      onCall();
+      return part.apply(value, given);
+    };
+  };
+  return new Proxy(value, { get });
 }
 
 function fieldsOf({ value, copy }: Hiding): Fields {
-  const names = new Set([...Object.keys(value), ...Object.keys(copy)]);
-  return Object.fromEntries(
-    [...names].flatMap((name) => (name in value ? [[name, value[name]]] : [])),
-  );
+  return picked(value, [...(isRecord(value) ? Object.keys(value) : []), ...Object.keys(copy)]);
 }
 
-function replaced(whole: unknown, [name, ...rest]: Path, part: Fields): unknown {
+function picked(value: Fields, names: readonly string[]): Fields {
+  return Object.fromEntries(names.flatMap((name) => (name in value ? [[name, value[name]]] : [])));
+}
+
+function replaced(whole: unknown, [name, ...rest]: Path, part: object): unknown {
   if (name === undefined) return part;
   const inner = replaced(Object(whole)[name], rest, part);
   return Array.isArray(whole)

@@ -1,6 +1,7 @@
 /** A schema stores no default in place of data that an object keeps outside its fields. */
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
+import { Readable } from "node:stream";
 import { test } from "node:test";
 import * as z from "zod";
 import type { KvClient } from "../../clients/index.ts";
@@ -34,7 +35,10 @@ async function hidingValues(kv: KvClient): Promise<readonly unknown[]> {
   await others.put("a", { theme: "dark" });
   const maps = [form, new Map([["theme", "dark"]]), new URLSearchParams("theme=dark")];
   const wrappers = [await others.get("a"), await kv.get("others/a")];
-  return [...maps, ...wrappers, Response.json({ theme: "dark" }), new Private(), new Model()];
+  const json = '{"theme":"dark"}';
+  const bytes = [Buffer.from(json), new Blob([json]), Readable.from([json]), new Response(json)];
+  const lists = [new Set(["dark"]), form.entries()];
+  return [...maps, ...wrappers, ...bytes, ...lists, new Private(), new Model()];
 }
 
 for (const [name, schema] of Object.entries(SCHEMAS)) {
@@ -63,6 +67,29 @@ test("The size of a map is not stored in place of its entry of that name", async
   for (const size of [z.coerce.number(), z.number()]) {
     const shoes = kv.collection("shoes", z.object({ size }));
     await assert.rejects(shoes.put("k", new URLSearchParams("size=44")), { message: /not read/u });
+  }
+});
+
+test("A model keeps its optional data, although the schema reads one of its fields", async () => {
+  const schema = z.object({ id: z.string(), theme: z.string().optional() });
+  const putting = openKv(":memory:")
+    .collection("c", schema)
+    .put("k", Object.assign(new Model(), { id: "k" }));
+  await assert.rejects(putting, { message: /toJSON/u });
+});
+
+test("A schema may convert a form, bytes or a list, also to nothing but its defaults", async () => {
+  const read = (given: unknown): unknown => {
+    if (given instanceof URLSearchParams) return { size: Number(given.get("size")) || undefined };
+    if (Array.isArray(given)) return {};
+    return given instanceof Uint8Array ? JSON.parse(new TextDecoder().decode(given)) : given;
+  };
+  const schema = z.preprocess(read, z.object({ size: z.number().default(44) }));
+  const items = openKv(":memory:").collection("c", schema);
+  const forms = ["size=", "size=44"].map((query) => new URLSearchParams(query));
+  for (const value of [...forms, Buffer.from("{}"), []]) {
+    await items.put("k", value);
+    assert.deepEqual((await items.get("k"))?.value, { size: 44 });
   }
 });
 
