@@ -175,6 +175,28 @@ for (const session of [true, false]) {
   });
 }
 
+test("A restored cluster, which knows the session, gets no write after its first answer", async () => {
+  const { clock, client, cluster } = surveyedHarness({ endpoints: [NODES[0]], timeoutMs: 3_000 });
+  await clock.settle(client.put("a", "1"));
+  cluster.fault = (request) => ({ ...cluster.serve(request), cluster: "restored" });
+  await clock.settle(rejection(client.get("a")));
+  const sent = cluster.seen.length;
+  for (const write of [() => client.put("a", "2"), () => client.queue("q").receive()]) {
+    const error = await clock.settle(rejection(write()));
+    assert.ok(error instanceof UnexpectedResponseError);
+    assert.equal(error.outcome, "not_applied");
+    assert.match(error.message, /restore/u);
+  }
+  assert.deepEqual(
+    cluster.seen.slice(sent).filter(({ method }) => method !== "GET"),
+    [],
+  );
+
+  cluster.fault = () => undefined;
+  await clock.settle(client.put("a", "3"));
+  assert.deepEqual(cluster.applied, ["PUT a 1", "PUT a 3"]);
+});
+
 test("a read is not answered by another cluster", async () => {
   const { clock, client, other } = withStrayHint({ session: true });
   other.records.set("a", {
