@@ -16,7 +16,7 @@ export function isObjectAddress(address: string): boolean {
   const advice =
     "write s3://BUCKET/… for S3 or a compatible service, or begin a local path with / or ./";
   throw new Error(
-    `${address} has an unknown scheme or host, or was not expanded by a shell; ${advice}`,
+    `${address} is a pipe, has an unknown scheme or host, or was not expanded by a shell; ${advice}`,
   );
 }
 

@@ -5,11 +5,11 @@
 import { type Archive, ArchiveParser } from "../../kv/5-machine/snapshot/archive.ts";
 
 /**
- * Also true for the address of scp, and for what a shell has not expanded. One letter is a drive of
- * Windows, and a colon before a digit may be part of a time.
+ * Also true for the address of scp, for what a shell has not expanded, and for the dash of a pipe.
+ * One letter is a drive of Windows, and a colon before a digit may be part of a time.
  */
 export function hasScheme(address: string): boolean {
-  return /^(?:s3:|[~$]|[\w.-]+@[\w.-]+:|[\w+.-]{2,}:(?!\d))/iu.test(address);
+  return /^(?:s3:|-$|[~$]|[\w.-]+@[\w.-]+:|[\w+.-]{2,}:(?!\d))/iu.test(address);
 }
 
 /** A backup that is being written. */

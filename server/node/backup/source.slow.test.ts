@@ -28,6 +28,7 @@ test("an address with an unknown scheme is not taken for a local path", async ()
     await assert.rejects(backupFiles.verify(address), refusal);
     await assert.rejects(backupFiles.rewind(address, { revision: 1 }, "out"), refusal);
   }
+  assert.throws(() => backupFiles.file("-"), refusal);
 });
 
 test("a local path may have a colon, and so may the addresses of its backups", () => {
