@@ -59,14 +59,21 @@ function hiddenIn(value: Fields, copy: Fields, unwrap: Unwrap): Omit<Hiding, "pa
   const { toJSON } = value;
   const isModel = typeof toJSON === "function" && !ArrayBuffer.isView(value);
   const inner = isModel ? toJSON.call(value, "") : unwrap(value, copy);
+  const isWrapper = !isModel && inner !== undefined;
+  const cure = isWrapper ? "its value, if it is an item or a job" : "its content as a plain object";
   if (isRecord(inner)) {
-    const lacking = Object.entries(inner).filter(([name]) => value[name] === undefined);
-    const cure = isModel ? "its toJSON()" : "its value, if it is an item, a record or a job";
+    const lacking = Object.entries(inner).filter(([name]) => !(name in value));
     if (lacking.length === 0) return undefined;
-    return { value, copy, data: Object.fromEntries(lacking), cure };
+    return {
+      value,
+      copy,
+      data: Object.fromEntries(lacking),
+      cure: isModel ? "its toJSON()" : cure,
+    };
   }
-  if (!isOpaque(value) || Object.keys(copy).some((name) => name in value)) return undefined;
-  return { value, copy, data: undefined, cure: "its content as a plain object" };
+  if (!isWrapper && !isOpaque(value)) return undefined;
+  const isPicked = Object.keys(copy).some((name) => name in value);
+  return isPicked ? undefined : { value, copy, data: undefined, cure };
 }
 
 /** An error has its data in fields, of which a schema may want none. */
@@ -110,7 +117,7 @@ export async function refuseUnread(
   const { path = [], value, cure } = opaque ?? hiding[0] ?? {};
   const place = path.length === 0 ? "" : `${path.join(".")}: `;
   throw new InvalidArgumentError(
-    `${place}the schema does not read the data in this ${shown(value)}; give ${cure}`,
+    `${place}the schema does not read the data in its input (${shown(value)}); give ${cure}`,
   );
 }
 

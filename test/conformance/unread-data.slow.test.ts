@@ -33,8 +33,9 @@ async function hidingValues(kv: KvClient): Promise<readonly unknown[]> {
   form.set("theme", "dark");
   const others = kv.collection("others");
   await others.put("a", { theme: "dark" });
+  await kv.put("text", '{"theme":"dark"}');
   const maps = [form, new Map([["theme", "dark"]]), new URLSearchParams("theme=dark")];
-  const wrappers = [await others.get("a"), await kv.get("others/a")];
+  const wrappers = [await others.get("a"), await kv.get("others/a"), await kv.get("text")];
   const json = '{"theme":"dark"}';
   const bytes = [Buffer.from(json), new Blob([json]), Readable.from([json]), new Response(json)];
   const lists = [new Set(["dark"]), form.entries()];
@@ -109,14 +110,16 @@ test("A schema may read entries itself, also those that equal its defaults", asy
 
 test("A schema may pick the fields of any object, also those that equal its defaults", async () => {
   const kv = openKv(":memory:");
-  await kv.queue("q").add({ to: "ann" });
-  const [job] = await kv.queue("q").list("waiting");
+  await kv.queue("q").addMany([{ to: "ann" }, { to: "long".repeat(2_000) }]);
+  const [job, long] = await kv.queue("q").list("waiting");
   const named = Object.assign(new Model(), { name: "Ann" });
   const picks: readonly (readonly [z.ZodType, unknown, object])[] = [
     [z.object({ status: z.number().default(200) }), new Response("x"), { status: 200 }],
     [z.object({ host: z.string().default("a") }), new URL("https://a/"), { host: "a" }],
     [z.object({ code: z.string().default("none") }), new Error("failed"), { code: "none" }],
     [z.object({ deliveries: z.number() }), job, { deliveries: 0 }],
+    [z.object({ deliveries: z.number() }), long, { deliveries: 0 }],
+    [z.object({ to: z.string().optional() }), { ...job, to: undefined }, {}],
     [z.looseObject({ name: z.string() }), named, { name: "Ann", data: { theme: "dark" } }],
   ];
   for (const [schema, value, stored] of picks) {
