@@ -188,11 +188,11 @@ interface JobValue {
 }
 
 /** The fields of an entry, in the order in which JSON.stringify shows those of an object. */
-type Fields = Map<string, Unencoded>;
+type Fields = Map<string, Unencoded | Unencoded[]>;
 
 /**
- * An entry with other fields, from a Redis client, is shown as an object of them. JSON above
- * `jsonBytesMax` counts as text, and is not checked.
+ * An entry with other fields, from a Redis client, is shown as an object of them, with a list for a
+ * repeated name. JSON above `jsonBytesMax` counts as text, and is not checked.
  */
 export function valueIn(entry: ByteString, jsonBytesMax = Infinity): JobValue | Fields {
   const texts = unpackFields(entry);
@@ -210,7 +210,14 @@ export function valueIn(entry: ByteString, jsonBytesMax = Infinity): JobValue | 
     return { name, text, place: isIndex ? Number(name) : INDEX_END };
   });
   fields.sort((one, other) => one.place - other.place);
-  return new TextMap(fields.map(({ name, text }) => [name, new Unencoded(text)]));
+  const byName: Fields = new TextMap();
+  for (const { name, text } of fields) {
+    const earlier = byName.get(name);
+    const next = new Unencoded(text);
+    if (Array.isArray(earlier)) earlier.push(next);
+    else byName.set(name, earlier === undefined ? next : [earlier, next]);
+  }
+  return byName;
 }
 
 /** An object has the names that are indexes of arrays first, in ascending order. */

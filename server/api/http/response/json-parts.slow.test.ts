@@ -115,8 +115,9 @@ const FIELDS = [
   [TEXT, "3"],
   ["b", "4"],
   ["01", "5"],
+  ["b", "6"],
 ] as const;
-const OBJECT = JSON.stringify(Object.fromEntries(FIELDS));
+const OBJECT = JSON.stringify({ ...Object.fromEntries(FIELDS), b: ["1", "4", "6"] });
 
 test("a large job with the fields of a Redis client is sent in pieces", async () => {
   const { talker, text } = await open();
