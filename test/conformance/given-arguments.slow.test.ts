@@ -443,3 +443,13 @@ test("Neither a deletion nor the close overtakes the put of an item", async () =
     assert.deepEqual((await items.get("b"))?.value, { on: true });
   }
 });
+
+test("An update refuses a function that takes the record for a text or a number", async () => {
+  const kv = openKv(":memory:");
+  await kv.put("n", "5");
+  const slips = [(v: unknown) => `${v ?? ""}b`, (v: unknown) => String((Number(v) || 0) + 1)];
+  for (const slip of slips)
+    await assert.rejects(kv.update("n", slip), { ...INVALID, message: /its value/u });
+  await kv.update("n", (entry) => `${entry?.value}0`);
+  assert.equal((await kv.get("n"))?.value, "50");
+});
