@@ -181,16 +181,21 @@ test("A restored cluster, which knows the session, gets no write after its first
   cluster.fault = (request) => ({ ...cluster.serve(request), cluster: "restored" });
   await clock.settle(rejection(client.get("a")));
   const sent = cluster.seen.length;
-  for (const write of [() => client.put("a", "2"), () => client.queue("q").receive()]) {
+  for (const write of [
+    () => client.put("a", "2"),
+    () => client.queue("q").receive(),
+    () => client.database(1).put("a", "2"),
+  ]) {
     const error = await clock.settle(rejection(write()));
     assert.ok(error instanceof UnexpectedResponseError);
     assert.equal(error.outcome, "not_applied");
     assert.match(error.message, /restore/u);
   }
-  assert.deepEqual(
-    cluster.seen.slice(sent).filter(({ method }) => method !== "GET"),
-    [],
-  );
+  // The client of a new database learns of the other cluster when it asks for a session.
+  const writes = cluster.seen
+    .slice(sent)
+    .filter(({ method, path }) => method !== "GET" && !path.startsWith("/v1/sessions"));
+  assert.deepEqual(writes, []);
 
   cluster.fault = () => undefined;
   await clock.settle(client.put("a", "3"));
