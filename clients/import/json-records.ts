@@ -2,10 +2,12 @@
  * Reads JSON records, from lines or an array. The first record determines the form for the whole
  * file, so that base64 is never mistaken for text.
  */
+import { shown } from "../encoding/any-value.ts";
 import { InvalidArgumentError } from "../errors.ts";
 import { requireHarmless } from "./dropped-fields.ts";
 import { ArrayReader, type Element, linesIn } from "./json-array.ts";
 import { CHOSEN, formOf } from "./json-forms.ts";
+import { repeatedName } from "./json-members.ts";
 import {
   badPlace,
   type Fields,
@@ -125,7 +127,10 @@ function parseRecord(json: string): Fields {
     return invalid(whyNotJson(json));
   }
   const isObject = typeof record === "object" && record !== null && !Array.isArray(record);
-  return isObject ? Object(record) : invalid("it is not a record");
+  if (!isObject) invalid("it is not a record");
+  const repeated = repeatedName(json);
+  if (repeated !== undefined) invalid(`it has the field ${shown(repeated)} twice; remove one`);
+  return Object(record);
 }
 
 function whyNotJson(text: string): string {

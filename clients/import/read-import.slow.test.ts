@@ -422,6 +422,13 @@ test("a row of a table never loses a part of its value", async () => {
   assert.deepEqual((await read(",key,value\n0,a,1\n")).records, [["a", "1"]]);
 });
 
+test("a record with a repeated field is refused, and a value may have one", async () => {
+  const message = /^line 1: it has the field "value" twice/u;
+  await assert.rejects(read('{"key":"k","value":"a", "v\\u0061lue" :"b"}\n'), { message });
+  const { records } = await read('{"key":"k","value":{"a":1,"a":2}}\n');
+  assert.equal(records[0]?.[1], '{"a":1,"a":2}');
+});
+
 test("the time of a record that somebody wrote by hand is kept or refused", async () => {
   const line = (ending: string) => `{"key":"a","value":"1",${ending}}\n`;
   assert.deepEqual((await read(line('"ttl":"30s"'))).records, [["a", "1", 30_000]]);
