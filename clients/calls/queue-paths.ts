@@ -12,7 +12,8 @@ export function queuePath(name: string): string {
 /** The key begins with the queue's name, so a permission for the queue includes it. */
 export function keyOfQueue(queue: QueueTarget, kind: "once" | "schedule", name: string): string {
   if (typeof name === "string" && name !== "") return `${queue.name}:${kind}/${name}`;
-  throw new InvalidArgumentError("the first argument must be a string that is not empty");
+  const what = kind === "once" ? "the key of addOnce" : "the name of a schedule";
+  throw new InvalidArgumentError(`${what} must be a string that is not empty`);
 }
 
 export function jobsPath(

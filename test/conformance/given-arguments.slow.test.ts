@@ -1,6 +1,7 @@
 /** The client ignores nothing that a caller has given: a database, a bound, a condition, a name. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { format } from "node:util";
 import * as z from "zod";
 import type { KvClient } from "../../clients/index.ts";
 import { openKv } from "../../server/node/embed/memory/memory.ts";
@@ -447,9 +448,14 @@ test("Neither a deletion nor the close overtakes the put of an item", async () =
 test("An update refuses a function that takes the record for a text or a number", async () => {
   const kv = openKv(":memory:");
   await kv.put("n", "5");
-  const slips = [(v: unknown) => `${v ?? ""}b`, (v: unknown) => String((Number(v) || 0) + 1)];
+  const slips = [(v: unknown) => `${v}b`, (v: unknown) => String(Number(v?.toString()) + 1)];
   for (const slip of slips)
     await assert.rejects(kv.update("n", slip), { ...INVALID, message: /its value/u });
-  await kv.update("n", (entry) => `${entry?.value}0`);
+  await kv.update("n", (entry) => {
+    assert.match(format("%s", entry), /revision/u);
+    return `${entry?.value}0`;
+  });
   assert.equal((await kv.get("n"))?.value, "50");
+  await kv.put("log", "[object Object]");
+  await kv.update("log", (entry) => `${entry?.value}!`);
 });
