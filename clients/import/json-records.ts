@@ -198,6 +198,8 @@ function checkEnd(opening: string, rest: string, isAnswer: boolean): void {
   if (isAnswer && /"more"\s*:\s*true/u.test(opening + rest)) {
     invalid("the file does not contain all keys: etcdctl was run with --limit");
   }
-  const isWhole = isAnswer ? END_OF_ANSWER.test(rest) : rest.trim() === "";
+  const isWhole = isAnswer
+    ? END_OF_ANSWER.test(rest) && !rest.includes('"kvs"')
+    : rest.trim() === "";
   if (!isWhole) invalid("there is other text after the last record; import one file at a time");
 }

@@ -425,6 +425,8 @@ test("a row of a table never loses a part of its value", async () => {
 test("a record with a repeated field is refused, and a value may have one", async () => {
   const message = /^line 1: it has the field "value" twice/u;
   await assert.rejects(read('{"key":"k","value":"a", "v\\u0061lue" :"b"}\n'), { message });
+  const kvs = '"kvs":[{"key":"YQ==","value":"YQ==","mod_revision":1}]';
+  await assert.rejects(read(`{"header":{"revision":1},${kvs},${kvs}}`), { message: /after/u });
   const { records } = await read('{"key":"k","value":{"a":1,"a":2}}\n');
   assert.equal(records[0]?.[1], '{"a":1,"a":2}');
 });

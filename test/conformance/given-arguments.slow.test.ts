@@ -448,7 +448,12 @@ test("Neither a deletion nor the close overtakes the put of an item", async () =
 test("An update refuses a function that takes the record for a text or a number", async () => {
   const kv = openKv(":memory:");
   await kv.put("n", "5");
-  const slips = [(v: unknown) => `${v}b`, (v: unknown) => String(Number(v?.toString()) + 1)];
+  const slips: readonly ((record: unknown) => string | Uint8Array)[] = [
+    (record) => `${record}b`,
+    (record) => `b,${record}`,
+    (record) => Buffer.from(String(record)),
+    (record) => `${Number(record?.toString()) + 1} EUR`,
+  ];
   for (const slip of slips)
     await assert.rejects(kv.update("n", slip), { ...INVALID, message: /its value/u });
   await kv.update("n", (entry) => {
@@ -456,6 +461,6 @@ test("An update refuses a function that takes the record for a text or a number"
     return `${entry?.value}0`;
   });
   assert.equal((await kv.get("n"))?.value, "50");
-  await kv.put("log", "[object Object]");
-  await kv.update("log", (entry) => `${entry?.value}!`);
+  for (const text of ["NaN", "[object Object]"]) await kv.update("n", () => text);
+  await kv.update("n", (entry) => `${entry?.value} NaN`);
 });
