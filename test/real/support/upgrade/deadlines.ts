@@ -46,6 +46,8 @@ export class Deadlines {
     await this.#assertLeft(`/v1/leases/${this.#lease}`, false);
     await this.#assertLeft("/v1/kv/deadline/long", isWall);
     if (isWall) assert.equal((await ask(this.#cluster, NODE, "/v1/kv/deadline/short")).status, 404);
+    // Its expiry could otherwise fall between the audit's reads of two nodes.
+    await answerOf(this.#cluster, "/v1/kv/deadline/short", { method: "DELETE" });
   }
 
   async #assertLeft(path: string, isStopCounted: boolean): Promise<void> {
