@@ -428,7 +428,7 @@ test("a record with a repeated field is refused, and a value may have one", asyn
   const kvs = '"kvs":[{"key":"YQ==","value":"YQ==","mod_revision":1}]';
   await assert.rejects(read(`{"header":{"revision":1},${kvs},${kvs}}`), { message: /after/u });
   const { records } = await read('{"key":"k","value":{"a":1,"a":2}}\n');
-  assert.equal(records[0]?.[1], '{"a":1,"a":2}');
+  assert.equal(Object(records[0])[1], '{"a":1,"a":2}');
 });
 
 test("the time of a record that somebody wrote by hand is kept or refused", async () => {
