@@ -453,14 +453,17 @@ test("An update refuses a function that takes the record for a text or a number"
     (record) => `b,${record}`,
     (record) => Buffer.from(String(record)),
     (record) => `${Number(record?.toString()) + 1} EUR`,
+    (record) => String((Number(record) || 0) + 1),
+    (record) => encodeURIComponent(Object(record)),
   ];
   for (const slip of slips)
     await assert.rejects(kv.update("n", slip), { ...INVALID, message: /its value/u });
   await kv.update("n", (entry) => {
-    assert.match(format("%s", entry), /revision/u);
+    assert.match(format("%s", entry), /value: '5'/u);
     return `${entry?.value}0`;
   });
   assert.equal((await kv.get("n"))?.value, "50");
-  for (const text of ["NaN", "[object Object]"]) await kv.update("n", () => text);
-  await kv.update("n", (entry) => `${entry?.value} NaN`);
+  await kv.update("n", (entry) => format("%s %o", entry, entry) && "NaN");
+  await kv.update("n", (entry) => `${entry} ${structuredClone(entry)?.value}`);
+  assert.equal((await kv.get("n"))?.value, "[object Object] NaN");
 });
