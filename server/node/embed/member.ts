@@ -1,5 +1,6 @@
 /** Runs a member of a cluster within a program: its options, its start and its end. */
 
+import { refuseOption, unchecked } from "../../../clients/encoding/option-check.ts";
 import { StorageFailedError } from "../../../storage/index.ts";
 import { SystemClock } from "../../platform/clock.ts";
 import { createLoggerOn, type Logger, wantsColour } from "../../platform/logger.ts";
@@ -113,6 +114,17 @@ export class EmbeddedMember {
 }
 
 /** Uses the same rules and messages as a separate node, but ignores its environment variables. */
+const OPTIONS = ["id", "cluster", "data", "settings", "log", "onFailure"];
+
+/** A member that ignored an option could run without its tokens, its cluster or its data. */
+export function checkOptions(method: string, options: MemberOptions, own: string): void {
+  unchecked([...OPTIONS, own]).check(options, method);
+  for (const name of ["cluster", "data"] as const) {
+    if (options[name] === undefined && options.settings?.[name] !== undefined)
+      refuseOption(method, `settings.${name}`, `give ${name} beside settings`);
+  }
+}
+
 function configOf({ id, cluster, data, settings }: MemberOptions): ServerConfig {
   const file = JSON.stringify({ ...settings, id, cluster, data });
   return loadServerConfig({

@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { createNode } from "../node/create-node.ts";
 import { createReplica, type Machine } from "./create-replica.ts";
 
 class Money {
@@ -84,4 +85,43 @@ test("A state that gets a Map later causes a warning, and the log keeps each cal
   assert.ok(isReported());
   await first.close();
   assert.equal(await start(seating()).call("last"), calls + 1);
+});
+
+test("A machine whose save lacks a return does not start, unless it loads nothing", async (context) => {
+  const start = starter(context);
+  let jobs: unknown[] = [];
+  const apply = (job: unknown): number => jobs.push(job);
+  const save = (): void => {
+    jobs.slice();
+  };
+  const load = (saved: unknown[] | undefined): void => {
+    jobs = saved ?? [];
+  };
+  await assert.rejects(start({ apply, save, load }).call(1), { message: /save returns nothing/u });
+  assert.equal(await start({ apply, save, load: () => {} }).call(1), 1);
+});
+
+test("A call or a read with a wrong option is refused, and not applied", async (context) => {
+  let count = 0;
+  const replica = starter(context)({ apply: () => ++count, save: () => count, load: () => {} });
+  for (const wrong of ["x", { timeout: "5s" }, { timeoutMs: "5s" }]) {
+    await assert.rejects(replica.call(1, wrong as never), { code: "INVALID_ARGUMENT" });
+    await assert.rejects(replica.read(Number, wrong as never), { code: "INVALID_ARGUMENT" });
+  }
+  assert.equal(await replica.call(1, { timeoutMs: Number.POSITIVE_INFINITY }), 1);
+});
+
+test("No member starts with an option that it would ignore", () => {
+  const machine = { apply: () => 1, save: () => 0, load: () => {} };
+  const ignored = [
+    { adminTokenFile: "token" },
+    { dataDir: "mine" },
+    { settings: { data: "mine" } },
+  ];
+  for (const more of ignored) {
+    // The id would be refused later, so that no member runs if this test fails.
+    const options = { id: 0, ...more };
+    assert.throws(() => createNode(options), { code: "INVALID_ARGUMENT" });
+    assert.throws(() => createReplica({ ...options, machine }), { code: "INVALID_ARGUMENT" });
+  }
 });

@@ -15,10 +15,11 @@
  *
  * A call is carried out once, over lost answers and dead leaders, or says that it may have been.
  */
+import { OptionCheck } from "../../../../clients/encoding/option-check.ts";
 import { KvStateMachine } from "../../../kv/index.ts";
 import { randomIdentifier, serveMachine } from "../../member-mode.ts";
 import type { Serve } from "../../mode.ts";
-import { EmbeddedMember } from "../member.ts";
+import { checkOptions, EmbeddedMember } from "../member.ts";
 import type { MemberOptions } from "../member-options.ts";
 import { Caller } from "./caller.ts";
 import { DeferredMachine } from "./deferred-machine.ts";
@@ -62,6 +63,10 @@ export interface Replica<Command, Result> {
 }
 
 const TIMEOUT_MS = 10_000;
+const CALL = new OptionCheck<{ readonly timeoutMs?: number }>(
+  { timeoutMs: { what: "a number", accepts: (value) => typeof value === "number" } },
+  "exact",
+);
 /** A different cluster name, so that these nodes never join a key-value store. */
 const TOKEN = "raft-kv/replica";
 
@@ -69,6 +74,7 @@ const TOKEN = "raft-kv/replica";
 export function createReplica<Command, Result>(
   options: ReplicaOptions<Command, Result>,
 ): Replica<Command, Result> {
+  checkOptions("createReplica", options, "machine");
   // There is no port for clients, so nobody could finish an upgrade by hand.
   const settings = { token: TOKEN, autoUpgrade: true, ...options.settings };
   const machine = new DeferredMachine(options.machine);
@@ -86,12 +92,15 @@ export function createReplica<Command, Result>(
   // The error was logged, and callers get it.
   starting.catch(() => {});
   return {
-    call: async (command, { timeoutMs = TIMEOUT_MS } = {}) => {
+    call: async (command, given = {}) => {
+      const { timeoutMs = TIMEOUT_MS } = CALL.check(given, "call");
       const json = exactJson("the command", command);
       return (await (await starting).caller.call(json, timeoutMs)) as Result;
     },
-    read: async (look, { timeoutMs = TIMEOUT_MS } = {}) =>
-      (await starting).caller.read(look, timeoutMs),
+    read: async (look, given = {}) => {
+      const { timeoutMs = TIMEOUT_MS } = CALL.check(given, "read");
+      return (await starting).caller.read(look, timeoutMs);
+    },
     ready: () => member.ready(),
     status: async () => {
       const { role, term, leaderId, lastApplied } = (await starting).gateway().status();

@@ -3,6 +3,7 @@
  * program can try again with the same machine. Undoing the changes would need the initial state,
  * and a machine may be unable to save one before its first command.
  */
+import { hasNoReturn } from "../../../../clients/encoding/any-value.ts";
 import { exactJson } from "./exact-json.ts";
 import type { Applied, Machine } from "./machine.ts";
 
@@ -22,7 +23,11 @@ export class DeferredMachine implements Machine<unknown, unknown> {
 
   /** Throws if the machine saves no JSON or cannot load the snapshot, and then stays paused. */
   resume(): void {
-    exactJson("the result of save", { state: this.#initialState() });
+    const state = this.#initialState();
+    exactJson("the result of save", { state });
+    // A machine without a state may save and load nothing.
+    if (state === undefined && hasNoReturn(this.#machine.save) && this.#machine.load.length > 0)
+      throw new TypeError("save returns nothing, so a snapshot would lose the state; return it");
     if (this.#unloaded !== undefined) this.#machine.load(this.#unloaded.state);
     this.#unloaded = undefined;
     this.#isPaused = false;
