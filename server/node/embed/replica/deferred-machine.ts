@@ -3,7 +3,12 @@
  * program can try again with the same machine. Undoing the changes would need the initial state,
  * and a machine may be unable to save one before its first command.
  */
-import { hasNoReturn } from "../../../../clients/encoding/any-value.ts";
+import { isDeepStrictEqual } from "node:util";
+import {
+  hasNoReturn,
+  isThenable,
+  requireFunction,
+} from "../../../../clients/encoding/any-value.ts";
 import { exactJson } from "./exact-json.ts";
 import type { Applied, Machine } from "./machine.ts";
 
@@ -14,6 +19,8 @@ export class DeferredMachine implements Machine<unknown, unknown> {
   #unloaded: { readonly state: never } | undefined;
 
   constructor(machine: Machine<unknown, unknown>) {
+    for (const name of ["apply", "save", "load"] as const)
+      requireFunction(`the ${name} of a machine`, machine[name]);
     this.#machine = machine;
   }
 
@@ -23,21 +30,31 @@ export class DeferredMachine implements Machine<unknown, unknown> {
 
   /** Throws if the machine saves no JSON or cannot load the snapshot, and then stays paused. */
   resume(): void {
-    const state = this.#initialState();
+    const state = this.#saved((saved) => saved);
     exactJson("the result of save", { state });
     // A machine without a state may save and load nothing.
     if (state === undefined && hasNoReturn(this.#machine.save) && this.#machine.load.length > 0)
       throw new TypeError("save returns nothing, so a snapshot would lose the state; return it");
-    if (this.#unloaded !== undefined) this.#machine.load(this.#unloaded.state);
+    if (this.#unloaded !== undefined) this.#replaceState(this.#unloaded.state);
     this.#unloaded = undefined;
     this.#isPaused = false;
   }
 
-  #initialState(): unknown {
+  /** Refuses a `load` that returns the state, or a promise, in place of replacing the state. */
+  #replaceState(state: never): void {
+    const saved = JSON.stringify(state);
+    const before = this.#saved(JSON.stringify);
+    const result: unknown = this.#machine.load(state);
+    if (saved === before || !(isThenable(result) || isDeepStrictEqual(result, state))) return;
+    if (before !== undefined && this.#saved(JSON.stringify) === before)
+      throw new TypeError("load has not replaced the state; assign it there, before any await");
+  }
+
+  #saved(convert: (state: unknown) => unknown): unknown {
     try {
-      return this.#machine.save();
+      return convert(this.#machine.save());
     } catch {
-      // The machine has no state yet. Each snapshot checks the later ones.
+      // The machine has no state yet, or one that `load` is to replace. Snapshots check theirs.
       return undefined;
     }
   }
@@ -52,6 +69,6 @@ export class DeferredMachine implements Machine<unknown, unknown> {
 
   load(state: never): void {
     if (this.#isPaused) this.#unloaded = { state };
-    else this.#machine.load(state);
+    else this.#replaceState(state);
   }
 }
