@@ -3,7 +3,6 @@
  * program can try again with the same machine. Undoing the changes would need the initial state,
  * and a machine may be unable to save one before its first command.
  */
-import { isDeepStrictEqual } from "node:util";
 import {
   hasNoReturn,
   isThenable,
@@ -40,14 +39,22 @@ export class DeferredMachine implements Machine<unknown, unknown> {
     this.#isPaused = false;
   }
 
-  /** Refuses a `load` that returns the state, or a promise, in place of replacing the state. */
+  /**
+   * Refuses a `load` that returns the state, or a promise, in place of replacing the state. One
+   * that returns nothing may have discarded the snapshot on purpose.
+   */
   #replaceState(state: never): void {
     const saved = JSON.stringify(state);
     const before = this.#saved(JSON.stringify);
     const result: unknown = this.#machine.load(state);
-    if (saved === before || !(isThenable(result) || isDeepStrictEqual(result, state))) return;
-    if (before !== undefined && this.#saved(JSON.stringify) === before)
-      throw new TypeError("load has not replaced the state; assign it there, before any await");
+    if (result === undefined || before === undefined || before === saved) return;
+    if (this.#saved(JSON.stringify) !== before) return;
+    const kept = valuesIn(this.#machine.save());
+    // A number that is not the state itself may be the result of `push`.
+    if (typeof result !== "object" && result !== state) return;
+    const given = isThenable(result) ? state : result;
+    if ([...valuesIn(given)].every((part) => typeof part === "object" || kept.has(part))) return;
+    throw new TypeError("load has not replaced the state; assign it at once, and return nothing");
   }
 
   #saved(convert: (state: unknown) => unknown): unknown {
@@ -71,4 +78,15 @@ export class DeferredMachine implements Machine<unknown, unknown> {
     if (this.#isPaused) this.#unloaded = { state };
     else this.#replaceState(state);
   }
+}
+
+/** Returns a value, and the values within it at any depth. */
+function valuesIn(value: unknown): ReadonlySet<unknown> {
+  const values = new Set([value]);
+  for (const part of values) {
+    if (typeof part !== "object" || part === null) continue;
+    const isListed = part instanceof Map || part instanceof Set;
+    for (const inner of isListed ? part : Object.values(part)) values.add(inner);
+  }
+  return values;
 }
