@@ -7,10 +7,9 @@ const INSPECT = Symbol.for("nodejs.util.inspect.custom");
 
 /** Refuses the result of a function that converts the record, and never reads its value. */
 export function needingValue<Result>(
-  change: (entry: Entry | undefined) => Result | Promise<Result>,
-): (entry: Entry | undefined) => Promise<Result> {
+  change: (entry: Entry) => Result | Promise<Result>,
+): (entry: Entry) => Promise<Result> {
   return async (entry) => {
-    if (entry === undefined) return change(entry);
     let isConverted = false;
     let isRead = false;
     let value: unknown = entry.value;

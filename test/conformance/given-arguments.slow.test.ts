@@ -458,6 +458,7 @@ test("An update refuses a function that takes the record for a text or a number"
   ];
   for (const slip of slips)
     await assert.rejects(kv.update("n", slip), { ...INVALID, message: /its value/u });
+  await assert.rejects(kv.update("absent", (() => {}) as never), { message: /returns nothing/u });
   await kv.update("n", (entry) => {
     assert.match(format("%s", entry), /value: '5'/u);
     return `${entry?.value}0`;
