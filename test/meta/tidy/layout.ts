@@ -140,10 +140,10 @@ function doorsBesides(path: string): readonly string[] {
   if (path === "ui/dashboard/watch.ts") return ["clients/encoding/server-events.ts"];
   // RESTORE reads the same format as an import.
   if (path.startsWith("server/api/resp/dump/")) return ["clients/rdb/index.ts"];
-  // Programs use an embedded store through the client, and get its checks of options and of JSON.
-  return path.startsWith("server/node/embed/")
-    ? ["clients/index.ts", "clients/encoding/option-check.ts", "clients/encoding/json-value.ts"]
-    : [];
+  // Programs use an embedded store through the client, and get its checks of what they give.
+  if (!path.startsWith("server/node/embed/")) return [];
+  const checks = ["option-check.ts", "json-value.ts", "any-value.ts"];
+  return ["clients/index.ts", ...checks.map((name) => `clients/encoding/${name}`)];
 }
 
 function isClientCommandLine(path: string): boolean {
