@@ -126,22 +126,19 @@ test("No member starts with an option that it would ignore", () => {
   }
 });
 
-test("A machine whose load has not replaced the state does not start", async (context) => {
+test("A machine whose load returns a promise does not start, and keeps its data", async (context) => {
   const start = starter(context);
   let sum = 0;
-  const replace = (saved: number): number => {
+  const load = (saved: number): void => {
     sum = saved;
-    return sum;
   };
-  const machine = { apply: () => ++sum, save: () => sum, load: replace };
+  const machine = { apply: () => ++sum, save: () => sum, load };
   const first = start(machine);
   for (let calls = 0; calls < 50; calls += 1) await first.call(1);
   await first.close();
-  const late = (saved: number) => Promise.resolve(saved).then(Number);
-  for (const load of [(saved: number) => saved, late]) {
-    sum = 0;
-    await assert.rejects(start({ ...machine, load }).call(1), { message: /load has not/u });
-  }
+  sum = 0;
+  const late = (saved: number) => Promise.resolve(saved).then(load);
+  await assert.rejects(start({ ...machine, load: late }).call(1), { message: /asynchronous/u });
   assert.throws(() => start({ ...machine, load: undefined as never }), { message: /load/u });
-  assert.equal(await start({ ...machine, load: async (saved) => replace(saved) }).call(1), 51);
+  assert.equal(await start(machine).call(1), 51);
 });

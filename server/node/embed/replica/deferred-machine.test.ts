@@ -8,22 +8,20 @@ function restart(snapshot: unknown, save: () => unknown, load: (saved: never) =>
   machine.resume();
 }
 
-test("A load is refused if it returns the revived state, and does not assign it", () => {
-  const seats = new Map<string, number>();
-  const revive = (saved: [string, number][]) => new Map(saved);
-  assert.throws(() => restart([["ann", 1]], () => [...seats], revive), /load has not/u);
-  assert.throws(() => restart('{"ann":1}', () => "{}", JSON.parse), /load has not/u);
+test("An asynchronous load is refused before the first snapshot, or else at its promise", () => {
+  const machine = { apply: () => 0, save: () => 0, load: async () => {} };
+  assert.throws(() => new DeferredMachine(machine), /load is asynchronous/u);
+  assert.throws(() => restart(0, machine.save, () => machine.load()), /load is asynchronous/u);
 });
 
-test("A load may give an empty state another shape", () => {
-  let state: object = { jobs: [], done: 0 };
-  const merge = (saved: object): object => {
-    state = { ...state, ...saved };
-    return state;
+test("A load may return its snapshot, and drop parts of it", () => {
+  let jobs: readonly string[] = [];
+  const load = (saved: { readonly jobs: readonly string[] }): object => {
+    ({ jobs } = saved);
+    return saved;
   };
-  for (const load of [merge, async (saved: object) => merge(saved), (saved: object) => saved]) {
-    restart([], () => state, load);
-    restart({ jobs: [] }, () => state, load);
+  for (const saved of [[], ["a"]]) {
+    restart({ version: 1, jobs: saved }, () => ({ version: 2, jobs }), load);
+    assert.deepEqual(jobs, saved);
   }
-  assert.deepEqual(state, { jobs: [], done: 0 });
 });

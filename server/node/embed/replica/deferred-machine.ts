@@ -3,6 +3,7 @@
  * program can try again with the same machine. Undoing the changes would need the initial state,
  * and a machine may be unable to save one before its first command.
  */
+import { types } from "node:util";
 import {
   hasNoReturn,
   isThenable,
@@ -20,6 +21,8 @@ export class DeferredMachine implements Machine<unknown, unknown> {
   constructor(machine: Machine<unknown, unknown>) {
     for (const name of ["apply", "save", "load"] as const)
       requireFunction(`the ${name} of a machine`, machine[name]);
+    // The first call of `load` may be weeks away.
+    if (types.isAsyncFunction(machine.load)) refuseAsynchronous();
     this.#machine = machine;
   }
 
@@ -29,7 +32,7 @@ export class DeferredMachine implements Machine<unknown, unknown> {
 
   /** Throws if the machine saves no JSON or cannot load the snapshot, and then stays paused. */
   resume(): void {
-    const state = this.#saved((saved) => saved);
+    const state = this.#initialState();
     exactJson("the result of save", { state });
     // A machine without a state may save and load nothing.
     if (state === undefined && hasNoReturn(this.#machine.save) && this.#machine.load.length > 0)
@@ -39,29 +42,15 @@ export class DeferredMachine implements Machine<unknown, unknown> {
     this.#isPaused = false;
   }
 
-  /**
-   * Refuses a `load` that returns the state, or a promise, in place of replacing the state. One
-   * that returns nothing may have discarded the snapshot on purpose.
-   */
   #replaceState(state: never): void {
-    const saved = JSON.stringify(state);
-    const before = this.#saved(JSON.stringify);
-    const result: unknown = this.#machine.load(state);
-    if (result === undefined || before === undefined || before === saved) return;
-    if (this.#saved(JSON.stringify) !== before) return;
-    const kept = valuesIn(this.#machine.save());
-    // A number that is not the state itself may be the result of `push`.
-    if (typeof result !== "object" && result !== state) return;
-    const given = isThenable(result) ? state : result;
-    if ([...valuesIn(given)].every((part) => typeof part === "object" || kept.has(part))) return;
-    throw new TypeError("load has not replaced the state; assign it at once, and return nothing");
+    if (isThenable(this.#machine.load(state))) refuseAsynchronous();
   }
 
-  #saved(convert: (state: unknown) => unknown): unknown {
+  #initialState(): unknown {
     try {
-      return convert(this.#machine.save());
+      return this.#machine.save();
     } catch {
-      // The machine has no state yet, or one that `load` is to replace. Snapshots check theirs.
+      // The machine has no state yet. Each snapshot checks the later ones.
       return undefined;
     }
   }
@@ -80,13 +69,6 @@ export class DeferredMachine implements Machine<unknown, unknown> {
   }
 }
 
-/** Returns a value, and the values within it at any depth. */
-function valuesIn(value: unknown): ReadonlySet<unknown> {
-  const values = new Set([value]);
-  for (const part of values) {
-    if (typeof part !== "object" || part === null) continue;
-    const isListed = part instanceof Map || part instanceof Set;
-    for (const inner of isListed ? part : Object.values(part)) values.add(inner);
-  }
-  return values;
+function refuseAsynchronous(): never {
+  throw new TypeError("load is asynchronous; replace the state before it returns, without async");
 }
