@@ -12,6 +12,7 @@ test("An asynchronous load is refused before the first snapshot, or else at its 
   const machine = { apply: () => 0, save: () => 0, load: async () => {} };
   assert.throws(() => new DeferredMachine(machine), /load is asynchronous/u);
   assert.throws(() => restart(0, machine.save, () => machine.load()), /load is asynchronous/u);
+  assert.throws(() => restart(0, machine.save, () => [machine.load()]), /load is asynchronous/u);
 });
 
 test("A load may return its snapshot, and drop parts of it", () => {

@@ -43,7 +43,7 @@ export class DeferredMachine implements Machine<unknown, unknown> {
   }
 
   #replaceState(state: never): void {
-    if (isThenable(this.#machine.load(state))) refuseAsynchronous();
+    if ([this.#machine.load(state)].flat().some(isThenable)) refuseAsynchronous();
   }
 
   #initialState(): unknown {
