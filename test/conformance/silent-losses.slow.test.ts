@@ -278,3 +278,10 @@ test("A worker reports a transaction that onAcknowledged returns without a commi
   await kv.advance(0);
   assert.deepEqual(errors, [["INVALID_ARGUMENT", "forgotten"]]);
 });
+
+test("A handler that returns a lazy iterator fails its job", async (t) => {
+  // This stands for `set.values().map(…)`, which Node.js 20 lacks.
+  const lazy = { [Symbol.toStringTag]: "Iterator Helper" };
+  const end = await workOnce(open(t).kv, () => lazy, { maxDeliveries: 1 });
+  assert.deepEqual([end.errors, end.dead], [["INVALID_ARGUMENT"], 1]);
+});

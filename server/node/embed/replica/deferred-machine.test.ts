@@ -12,7 +12,10 @@ test("An asynchronous load is refused before the first snapshot, or else at its 
   const machine = { apply: () => 0, save: () => 0, load: async () => {} };
   assert.throws(() => new DeferredMachine(machine), /load is asynchronous/u);
   assert.throws(() => restart(0, machine.save, () => machine.load()), /load is asynchronous/u);
-  assert.throws(() => restart(0, machine.save, () => [machine.load()]), /load is asynchronous/u);
+  for (const result of [[machine.load()], [[machine.load()]]])
+    assert.throws(() => restart(0, machine.save, () => result), /load is asynchronous/u);
+  const lazy = { [Symbol.toStringTag]: "Iterator Helper" };
+  assert.throws(() => restart(0, machine.save, () => lazy), /lazy iterator/u);
 });
 
 test("A load may return its snapshot, and drop parts of it", () => {

@@ -7,10 +7,13 @@ import { types } from "node:util";
 import {
   hasNoReturn,
   isThenable,
+  refuseGenerator,
   requireFunction,
 } from "../../../../clients/encoding/any-value.ts";
 import { exactJson } from "./exact-json.ts";
 import type { Applied, Machine } from "./machine.ts";
+
+const LIST_DEPTH_MAX = 6;
 
 export class DeferredMachine implements Machine<unknown, unknown> {
   readonly #machine: Machine<unknown, unknown>;
@@ -43,7 +46,9 @@ export class DeferredMachine implements Machine<unknown, unknown> {
   }
 
   #replaceState(state: never): void {
-    if ([this.#machine.load(state)].flat().some(isThenable)) refuseAsynchronous();
+    const result: unknown = this.#machine.load(state);
+    refuseGenerator("the result of load", result);
+    if ([result].flat(LIST_DEPTH_MAX).some(isThenable)) refuseAsynchronous();
   }
 
   #initialState(): unknown {
@@ -70,5 +75,5 @@ export class DeferredMachine implements Machine<unknown, unknown> {
 }
 
 function refuseAsynchronous(): never {
-  throw new TypeError("load is asynchronous; replace the state before it returns, without async");
+  throw new TypeError("load is asynchronous; replace the state without async, and return nothing");
 }
