@@ -113,7 +113,6 @@ export class EmbeddedMember {
   }
 }
 
-/** Uses the same rules and messages as a separate node, but ignores its environment variables. */
 const OPTIONS = ["id", "cluster", "data", "settings", "log", "onFailure"];
 
 /** A member that ignored an option could run without its tokens, its cluster or its data. */
@@ -125,6 +124,7 @@ export function checkOptions(method: string, options: MemberOptions, own: string
   }
 }
 
+/** Uses the same rules and messages as a separate node, but ignores its environment variables. */
 function configOf({ id, cluster, data, settings }: MemberOptions): ServerConfig {
   const file = JSON.stringify({ ...settings, id, cluster, data });
   return loadServerConfig({
