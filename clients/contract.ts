@@ -161,6 +161,8 @@ export const ERRORS = {
   UNSUPPORTED_ENCODING: { status: 415, retryable: false, outcome: "not_applied" },
   NOT_LEADER: { status: 421, retryable: true, outcome: "not_applied" },
   UNKNOWN_HOST: { status: 421, retryable: false, outcome: "not_applied" },
+  /** The request names another cluster in `CLUSTER_HEADER`. */
+  OTHER_CLUSTER: { status: 421, retryable: false, outcome: "not_applied" },
   /** A batch cannot have this call, or has no room for its answer. */
   SEND_ALONE: { status: 422, retryable: false, outcome: "not_applied" },
   /** An index covers the key, and cannot take this write. */
@@ -392,7 +394,8 @@ export const SESSION_HEADER = "session";
 
 /**
  * Every answer of a node has these three headers, including errors. Without them, the answer comes
- * from another server, or a proxy removed them. The ids are those of `/v1/status`.
+ * from another server, or a proxy removed them. The ids are those of `/v1/status`. A request with
+ * the first header is refused by every other cluster.
  */
 export const CLUSTER_HEADER = "X-Raft-Kv-Cluster";
 export const NODE_HEADER = "X-Raft-Kv-Node";

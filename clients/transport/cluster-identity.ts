@@ -11,8 +11,6 @@ export class ClusterIdentity {
   #id: string | undefined = undefined;
   /** Addresses whose last answer came from a node of our cluster. */
   readonly #members = new Set<string>();
-  /** Addresses at which the last node to answer was one of another cluster. */
-  readonly #foreign = new Set<string>();
 
   /** Undefined until a node has served. */
   get id(): string | undefined {
@@ -29,13 +27,7 @@ export class ClusterIdentity {
     const isOurs = cluster !== undefined && cluster === this.#id;
     if (isOurs) this.#members.add(endpoint);
     else this.#members.delete(endpoint);
-    if (isOurs) this.#foreign.delete(endpoint);
-    else if (cluster !== undefined) this.#foreign.add(endpoint);
     return isOurs;
-  }
-
-  isForeign(endpoint: string): boolean {
-    return this.#foreign.has(endpoint);
   }
 
   /** Another server may have this address next time. */

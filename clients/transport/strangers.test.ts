@@ -175,12 +175,16 @@ for (const session of [true, false]) {
   });
 }
 
-test("A restored cluster, which knows the session, gets no write after its first answer", async () => {
+test("A restored cluster, which knows the session, applies no write or claim", async () => {
   const { clock, client, cluster } = surveyedHarness({ endpoints: [NODES[0]], timeoutMs: 3_000 });
   await clock.settle(client.put("a", "1"));
-  cluster.fault = (request) => ({ ...cluster.serve(request), cluster: "restored" });
-  await clock.settle(rejection(client.get("a")));
-  const sent = cluster.seen.length;
+  const served: string[] = [];
+  cluster.fault = (request) => {
+    const meant = request.headers.get("x-raft-kv-cluster") ?? "restored";
+    if (meant !== "restored") return { ...failure("OTHER_CLUSTER"), cluster: "restored" };
+    if (request.method !== "GET") served.push(request.path);
+    return { ...cluster.serve(request), cluster: "restored" };
+  };
   for (const write of [
     () => client.put("a", "2"),
     () => client.queue("q").receive(),
@@ -191,11 +195,7 @@ test("A restored cluster, which knows the session, gets no write after its first
     assert.equal(error.outcome, "not_applied");
     assert.match(error.message, /restore/u);
   }
-  // The client of a new database learns of the other cluster when it asks for a session.
-  const writes = cluster.seen
-    .slice(sent)
-    .filter(({ method, path }) => method !== "GET" && !path.startsWith("/v1/sessions"));
-  assert.deepEqual(writes, []);
+  assert.deepEqual(served, []);
 
   cluster.fault = () => undefined;
   await clock.settle(client.put("a", "3"));
@@ -233,6 +233,14 @@ test("answers that somebody wrote for a test need no headers", async () => {
   assert.deepEqual(await kv.getBytes("a"), Uint8Array.of(1, 2));
   assert.equal((await kv.put("a", "1")).ok, true);
   await kv.close();
+});
+
+test("A write names no cluster if a proxy has removed every header of the answers", async () => {
+  const { clock, client, cluster } = surveyedHarness({ endpoints: [NODES[0]] });
+  cluster.fault = (request) => ({ ...cluster.serve(request), cluster: null });
+  for (const value of ["1", "2"]) await clock.settle(client.put("a", value));
+  assert.deepEqual(cluster.applied, ["PUT a 1", "PUT a 2"]);
+  assert.ok(cluster.seen.every(({ headers }) => !headers.has("x-raft-kv-cluster")));
 });
 
 /** Returns the response after a proxy has removed all headers that it does not know. */

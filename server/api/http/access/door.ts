@@ -4,7 +4,7 @@
  *
  * While no token is needed, all callers share the same objects, and this costs a few comparisons.
  */
-import { TUNNEL_PATH } from "../../../../clients/contract.ts";
+import { CLUSTER_HEADER, TUNNEL_PATH } from "../../../../clients/contract.ts";
 import type { Clock } from "../../../../raft/index.ts";
 import { GuardedGateway } from "../../access/guarded-gateway.ts";
 import { type Caller, EVERYBODY, type Keyring } from "../../access/keyring.ts";
@@ -12,7 +12,7 @@ import type { GateRefusal, StateGate } from "../../access/state-gate.ts";
 import type { Tickets } from "../../access/tickets.ts";
 import { isToken } from "../../access/token.ts";
 import { READ_OF_NO_KEYS } from "../../due/shown.ts";
-import type { Gateway } from "../../gateway.ts";
+import type { Gateway, NodeGateway } from "../../gateway.ts";
 import type { Deps } from "../deps.ts";
 import type { RequestView } from "../request/request-view.ts";
 import { type PlainResponse, plainHeaders } from "../response/answer.ts";
@@ -47,12 +47,14 @@ const ONLY_THIS_MACHINE =
   "Without tokens, an embedded node serves only requests whose address and Host are loopback, and " +
   "that no proxy has forwarded. Give it settings: { adminTokenFile }, or settings: { insecure: true } " +
   "if the application decides who may use the API.";
+const MEANT_CLUSTER = CLUSTER_HEADER.toLowerCase();
+const OTHER_CLUSTER = `This node belongs to another cluster than ${CLUSTER_HEADER} names.`;
 const BEARER = /^Bearer +/iu;
 /** As long as a request waits for a leader at a node that has its state. */
 const LEADERLESS_MS = 1_000;
 
 export class Door {
-  readonly #gateway: Gateway;
+  readonly #gateway: NodeGateway;
   readonly #gate: StateGate;
   readonly #keyring: Keyring;
   readonly #tickets: Tickets;
@@ -63,8 +65,10 @@ export class Door {
   readonly everybodys: Deps;
   /** By the unchanged header. An entry serves until the rights of its token change. */
   readonly #known = new Map<string, Deps>();
+  /** Kept, because a whole status costs too much for each write. */
+  #clusterId: string | undefined;
 
-  constructor(gateway: Gateway, papers: Papers, bind: Bind) {
+  constructor(gateway: NodeGateway, papers: Papers, bind: Bind) {
     const { gate, keyring, tickets, clock, addressOf } = papers;
     this.#gate = gate;
     this.#gateway = gateway;
@@ -82,6 +86,11 @@ export class Door {
       request.record.forwardedFor = this.#addressOf(request);
     }
     if (!this.#gate.isOpen) return this.#awaitGate(request);
+    if (this.#isMisdirected(request)) {
+      // A member that has lost its disk may name another cluster, so its client should try again.
+      const code = this.#gateway.isReady() ? "OTHER_CLUSTER" : "STARTING";
+      return refuse(request, new RequestRefusal(code, OTHER_CLUSTER));
+    }
     if (this.#keyring.isOpen) {
       return request.needsToken === true ? forbidden(ONLY_THIS_MACHINE) : this.everybodys;
     }
@@ -96,6 +105,13 @@ export class Door {
     if (this.#gate.isOpen) return this.identify(request);
     const caller = this.#gate.observerOf(tokenIn(request), request.needsToken);
     return caller === undefined ? this.#toStranger(request) : noted(this.#bound(caller), request);
+  }
+
+  #isMisdirected(request: RequestView): boolean {
+    const meant = request.header(MEANT_CLUSTER);
+    if (meant === undefined) return false;
+    this.#clusterId ??= this.#gateway.status().clusterId;
+    return meant !== this.#clusterId;
   }
 
   #awaitGate(request: RequestView): Awaitable<Deps | PlainResponse> {

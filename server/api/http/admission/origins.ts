@@ -43,6 +43,7 @@ const PREFLIGHT_HEADERS = {
     "Upstash-Telemetry-Retry",
     "Upstash-Telemetry-Runtime",
     "Upstash-Telemetry-Sdk",
+    CLUSTER_HEADER,
   ].join(", "),
   "Access-Control-Max-Age": "600",
   "Cache-Control": "no-store",
