@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
@@ -20,9 +20,8 @@ import { PATIENCE_MS, ROOT, serverScript } from "../support/cluster-process.ts";
 
 const IDS = [1, 2, 3];
 const ELECTION_MS = 1_000;
-/** Longer than the election timeout of the other nodes. */
+/** Long enough for the node to notice the block, and to read its stack. */
 const BLOCK_MS = 3 * ELECTION_MS;
-const BLOCKS_MAX = 5;
 
 async function membersOf(directory: string): Promise<readonly MemberOptions[]> {
   const ports = await freePorts(2 * IDS.length);
@@ -136,8 +135,9 @@ test("settings that cannot be right are refused as on the command line", () => {
   );
 });
 
-/** A program that blocks for a given time, and prints the node's log. */
-const programOf = (options: MemberOptions) => `
+/** A program that blocks for a given time and until a file exists, and prints the node's log. */
+const programOf = (options: MemberOptions, file: string) => `
+  import { existsSync } from "node:fs";
   import { createNode } from ${JSON.stringify(join(ROOT, "dist/server/node/embed/node/create-node.js"))};
   const say = (fields, message) => console.log(JSON.stringify({ message, ...fields }));
   const log = { info: say, warn: say, error: say };
@@ -146,6 +146,7 @@ const programOf = (options: MemberOptions) => `
   say({}, "ready");
   function renderReport(durationMs) {
     for (const end = Date.now() + durationMs; Date.now() < end; ) Math.sqrt(2);
+    while (!existsSync(${JSON.stringify(file)})) Math.sqrt(2);
   }
   process.stdin.on("data", (text) => renderReport(Number(text)));`;
 
@@ -153,8 +154,8 @@ class Program {
   readonly process: ChildProcess;
   output = "";
 
-  constructor(options: MemberOptions) {
-    const args = ["--input-type=module", "--eval", programOf(options)];
+  constructor(options: MemberOptions, file: string) {
+    const args = ["--input-type=module", "--eval", programOf(options, file)];
     this.process = spawn(process.execPath, args, { stdio: ["pipe", "pipe", "inherit"] });
     this.process.stdout?.on("data", (chunk: Buffer) => {
       this.output += chunk.toString();
@@ -170,10 +171,11 @@ class Program {
 test("a leader whose program blocks loses its place, but not by its own work", async (context) => {
   serverScript();
   const directory = mkdtempSync(join(tmpdir(), "raft-kv-blocked-"));
+  const release = join(directory, "release");
   const redisPorts = await freePorts(IDS.length);
   const programs = (await membersOf(directory)).map((options, at) => {
     const settings = { ...options.settings, redisListen: `127.0.0.1:${redisPorts[at]}` };
-    return new Program({ ...options, settings });
+    return new Program({ ...options, settings }, release);
   });
   context.after(() => {
     for (const each of programs) each.process.kill("SIGKILL");
@@ -192,10 +194,11 @@ test("a leader whose program blocks loses its place, but not by its own work", a
   );
   await assert.rejects(redis.eval("while true do end", 0), /runs too long/u);
   assert.equal(hasSuccessor(), false);
-  for (let block = 0; !(hasSuccessor() && leader.said("blocked the event loop")); block += 1) {
-    assert(block < BLOCKS_MAX, leader.output);
-    leader.process.stdin?.write(String(BLOCK_MS));
-    await pause(2 * BLOCK_MS);
-  }
+  // No fixed time would do: followers that have seen slow nodes wait longer (raft/patience.ts).
+  leader.process.stdin?.write(String(BLOCK_MS));
+  await wait("another node leads", () => hasSuccessor() || undefined);
+  writeFileSync(release, "");
+  await wait("the block is reported", () => leader.said("renderReport"));
+  assert.match(leader.output, /blocked the event loop/u);
   assert.match(leader.output, /"stack":"[^"]*renderReport/u);
 });
