@@ -43,7 +43,9 @@ const isOfEveryKey = among(
   "key keyEncoding type database ttl ttlMs expiresAt lease leaseId piece more",
 );
 const isOfValue = among("value text");
-const isOfCollection = among("elements stream groups consumers pending origins limits grouped");
+export const isOfCollection = among(
+  "elements stream groups consumers pending origins limits grouped",
+);
 const isOfExport = among("revision createRevision version time principal bytes length");
 const isOfConsulHttp = among("Key Value CreateIndex ModifyIndex LockIndex");
 const isOfRedisDump = among("db key ttl type value size");

@@ -5,14 +5,32 @@ export function memberText(json: string, wanted: string): string {
   return "";
 }
 
-/** Parsing keeps only the last member of such a name. */
-export function repeatedName(json: string): string | undefined {
+/**
+ * Parsing keeps only the last member of such a name. Also looks at the objects in the members that
+ * `lists` names.
+ */
+export function repeatedName(json: string, lists?: (name: string) => boolean): string | undefined {
   const names = new Set<string>();
-  for (const [name] of membersOf(json)) {
+  for (const [name, text] of membersOf(json)) {
     if (names.has(name)) return name;
     names.add(name);
+    for (const object of lists?.(name) === true ? objectsIn(text) : []) {
+      const repeated = repeatedName(object);
+      if (repeated !== undefined) return repeated;
+    }
   }
   return undefined;
+}
+
+function* objectsIn(json: string): Generator<string> {
+  if (!json.trimStart().startsWith("[")) return;
+  for (let start = json.indexOf("[") + 1; start < json.length; ) {
+    const end = endOfValue(json, start);
+    const item = json.slice(start, end).trimStart();
+    if (item.startsWith("{")) yield item;
+    if (json[end] === "]") return;
+    start = end + 1;
+  }
 }
 
 function* membersOf(json: string): Generator<readonly [name: string, text: string]> {

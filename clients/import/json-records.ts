@@ -6,7 +6,7 @@ import { shown } from "../encoding/any-value.ts";
 import { InvalidArgumentError } from "../errors.ts";
 import { requireHarmless } from "./dropped-fields.ts";
 import { ArrayReader, type Element, linesIn } from "./json-array.ts";
-import { CHOSEN, formOf } from "./json-forms.ts";
+import { CHOSEN, formOf, isOfCollection } from "./json-forms.ts";
 import { repeatedName } from "./json-members.ts";
 import {
   badPlace,
@@ -128,7 +128,7 @@ function parseRecord(json: string): Fields {
   }
   const isObject = typeof record === "object" && record !== null && !Array.isArray(record);
   if (!isObject) invalid("it is not a record");
-  const repeated = repeatedName(json);
+  const repeated = repeatedName(json, isOfCollection);
   if (repeated !== undefined) invalid(`it has the field ${shown(repeated)} twice; remove one`);
   return Object(record);
 }

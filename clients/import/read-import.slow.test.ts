@@ -427,6 +427,8 @@ test("a record with a repeated field is refused, and a value may have one", asyn
   await assert.rejects(read('{"key":"k","value":"a", "v\\u0061lue" :"b"}\n'), { message });
   const kvs = '"kvs":[{"key":"YQ==","value":"YQ==","mod_revision":1}]';
   await assert.rejects(read(`{"header":{"revision":1},${kvs},${kvs}}`), { message: /after/u });
+  const elements = '[{"name":"a","value":"],"},{"name":"b","value":"1","value":"2"}]';
+  await assert.rejects(read(`{"key":"k","type":"hash","elements":${elements}}\n`), { message });
   const { records } = await read('{"key":"k","value":{"a":1,"a":2}}\n');
   assert.equal(Object(records[0])[1], '{"a":1,"a":2}');
 });
