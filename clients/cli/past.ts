@@ -10,7 +10,7 @@ import { CompactedError, RefusedError } from "../errors.ts";
 import type { KvClient } from "../kv-client.ts";
 import type { Condition, ExportOptions, PutOptions } from "../options.ts";
 import { wholeNumber } from "./arguments.ts";
-import { A_COLLECTION, tellOfCollections } from "./collections.ts";
+import { A_COLLECTION, tellOfCollectionsSince } from "./collections.ts";
 import { type Context, complain, EXIT, say } from "./context.ts";
 import { jsonEntry, jsonKey, jsonLine, shownValue } from "./format.ts";
 import { write, writeLines } from "./output.ts";
@@ -42,7 +42,7 @@ export async function diff(
     }
   })();
   await writeLines(io.stdout, lines);
-  await tellOfCollections(context, prefix);
+  await tellOfCollectionsSince(context, prefix, from);
   const differs = (kv: KvClient) => hasAny(differencesIn(kv, { prefix, signal }, from));
   const others = isJson ? [] : await othersChanged(context, { prefix, revision: from }, differs);
   if (others.length > 0)
@@ -175,7 +175,16 @@ async function revert(
     const found = `revision ${revision} changed ${databasesText(others)}`;
     return await refuse(`${found}, but undo covers only database 0; nothing changed`);
   }
-  if (keys.length === 0) return await refuse(`no key was written in revision ${revision}`);
+  const changesCollection = async (): Promise<boolean> =>
+    revision !== BEGINNING &&
+    (await client.admin.countCollections({ revision, changed: true, signal })) > 0;
+  if (keys.length === 0) {
+    return await refuse(
+      (await changesCollection())
+        ? `revision ${revision} changed ${A_COLLECTION}, which only a backup can restore`
+        : `no key was written in revision ${revision}`,
+    );
+  }
   const causes = new Set(changes.map((change) => change.type === "delete" && change.cause));
   if (causes.has("lease"))
     return await refuse(`revision ${revision} ended a lease, whose keys stay gone`);
@@ -198,7 +207,7 @@ async function revert(
     }
   }
   // The values may have moved from there or to there, so undoing only their half would lose data.
-  if ((await client.admin.countCollections({ revision, changed: true, signal })) > 0) {
+  if (await changesCollection()) {
     return await refuse(`that revision also changed ${A_COLLECTION}; nothing changed`);
   }
   // Before the first of several is written, none may be in the way of the others.

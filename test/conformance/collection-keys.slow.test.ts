@@ -110,6 +110,17 @@ test("undo does not say that a collection is back which a value has replaced", a
   assert.equal((await client.get("replaced"))?.value, "gone");
 });
 
+test("diff and undo say that a collection was deleted", async () => {
+  await addMember("removed");
+  const { revision } = fixture.gateway.reader;
+  await new Talker(fixture.gateway).command("DEL", "removed");
+  const told = `1 more key had ${OTHERS} at revision ${revision}, which diff does not compare\n`;
+  assert.deepEqual(await type("diff", String(revision), "removed"), [0, "", told]);
+  const [code, , said] = await type("undo", String(revision + 1));
+  assert.equal(code, 1);
+  assert.match(String(said), /a hash, a list.*only a backup can restore/u);
+});
+
 test("undo refuses a revision that also changed a collection", async () => {
   const refused = [1, "", `that revision also changed ${OTHERS}; nothing changed\n`];
   const { gateway } = fixture;
