@@ -21,7 +21,7 @@ const MEANINGS: ReadonlyMap<number, number> = new Map([
   // Final: release 2.0.0.
   [13, 1305],
   // Final: release 3.0.0.
-  [14, 1411],
+  [14, 1412],
 ]);
 
 /** Converts a level to the number that is stored and sent, and that number back. */

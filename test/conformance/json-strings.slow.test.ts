@@ -97,6 +97,31 @@ test("An ordering of two numerals is refused where bytes and numbers disagree", 
   }
 });
 
+test("A condition does not order a JSON object or list against the text of a field", async (t) => {
+  const cases = [
+    ['{"balance":0}', ">=", "100", "NOT_A_NUMBER"],
+    [' \n{"due":"2020-01-01"}', ">", "2027-01-01", "NOT_A_NUMBER"],
+    ["[1]", ">", "5", "NOT_A_NUMBER"],
+    ["[2]", ">", "[1]", true],
+    ["{}", ">", "", true],
+    ["{}", "!=", "pending", true],
+  ] as const;
+  for (const level of [LEVEL_13, LEVEL_14]) {
+    const { kv } = await storeAt(t, level);
+    for (const [stored, operator, operand, now] of cases) {
+      await kv.put("k", stored, { type: "json" });
+      const txn = kv.txn().if("k", "value", operator, operand).put("out", "1");
+      const answer = await txn.commit().then(
+        ({ succeeded }) => succeeded,
+        ({ code }) => code,
+      );
+      // Level 13 compares the bytes, of which the first may be a space.
+      const expected = level === LEVEL_14 ? now : !stored.startsWith(" ");
+      assert.equal(answer, expected, `${stored} ${operator} ${operand}`);
+    }
+  }
+});
+
 test("ifUnchanged refuses a revision that does not exist yet, such as a time", async (t) => {
   const { kv } = await storeAt(t, LEVEL_14);
   const { revision } = await kv.put("seats/7", "bob");

@@ -294,6 +294,7 @@ const FAILURES: Readonly<Record<Refused["reason"], Status>> = {
   "meets-collection": KEY_NOT_FOUND,
   "has-json": KEY_NOT_FOUND,
   "ends-order": KEY_NOT_FOUND,
+  "orders-json": KEY_NOT_FOUND,
   "has-lanes": KEY_NOT_FOUND,
   "not-comparable": KEY_NOT_FOUND,
   numerals: KEY_NOT_FOUND,

@@ -63,7 +63,7 @@ for (const [level, own] of [
   [LEVEL_11, 1102],
   [LEVEL_12, 1201],
   [LEVEL_13, 1305],
-  [LEVEL_14, 1411],
+  [LEVEL_14, 1412],
 ] as const) {
   test(`level ${level} is refused with any other meaning than ${own}`, () => {
     assert.equal(swapProvisional(level), own);

@@ -351,6 +351,10 @@ const REFUSALS: Readonly<Record<Refused["reason"], readonly [ErrorCode, string]>
     "NOT_A_NUMBER",
     'A condition orders digits as text, by which "9" is above "100". Give a number, or a string of the same length.',
   ],
+  "orders-json": [
+    "NOT_A_NUMBER",
+    "A condition orders a JSON object or list as a whole. To test a field, read the key, and make its revision the condition.",
+  ],
   "not-comparable": [
     "NOT_A_NUMBER",
     "A condition compares a number with a key that has no decimal number. To compare bytes, give a string.",

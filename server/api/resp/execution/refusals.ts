@@ -87,6 +87,7 @@ const FAILURES: Readonly<Record<Refused["reason"], string>> = {
   "meets-collection": WRONG_TYPE,
   "has-json": WRONG_TYPE,
   "ends-order": WRONG_TYPE,
+  "orders-json": WRONG_TYPE,
   "has-lanes":
     "ERR the key is a queue with job groups, limits or a pause, which this command would bypass; " +
     "claim its jobs with the client or over HTTP",

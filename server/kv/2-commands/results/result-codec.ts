@@ -131,6 +131,7 @@ const REASON = choice(
   "numerals",
   "has-json",
   "ends-order",
+  "orders-json",
 );
 const LIMIT = choice("elements", "bytes", "examined", "reply", "memory");
 

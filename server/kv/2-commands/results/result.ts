@@ -172,6 +172,7 @@ export type Element = ElementOf<ByteString>;
  * - `has-lanes`: the command would bypass the lanes, the limits or the pause of a queue.
  * - `ends-order`: new limits would end the order of jobs without naming it.
  * - `not-comparable`: a condition compares a number with a key that has none.
+ * - `orders-json`: a condition orders a JSON object or list against a text that is neither.
  * - `numerals`: a condition orders two numerals as bytes, and numbers would give another answer.
  * - `range-cut`: the transaction writes, and its answer has no room for a range without a limit.
  * - `other-window`: the key of a rate limit has a running window of another length.
@@ -209,6 +210,7 @@ export interface Refused {
     | "has-lanes"
     | "ends-order"
     | "not-comparable"
+    | "orders-json"
     | "numerals"
     | "range-cut"
     | "other-window"

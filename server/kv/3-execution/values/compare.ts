@@ -11,7 +11,7 @@ import type {
 import type { FailedCompare, Refused } from "../../2-commands/results/result.ts";
 import type { KeyStores } from "../collections/collections.ts";
 import { compareDecimals, DECIMAL_LENGTH_MAX } from "../numbers/decimal.ts";
-import { contentOf } from "./json-string.ts";
+import { contentOf, isContainer } from "./json-string.ts";
 import { isSameJson } from "./same-json.ts";
 
 /** Checks the condition of a single write. `head` is given if the key holds a collection. */
@@ -60,6 +60,7 @@ export function holds(
     case "value": {
       const current = records.find(compare.key);
       if (current === undefined) return compare.operator === "!=";
+      if (hasStrictConditions && ordersContainer(current, compare)) return "orders-json";
       const content = hasStrictConditions ? contentOf(current, compare.operand) : undefined;
       if (hasStrictConditions && isEquality(compare) && isSameJson(current, compare.operand))
         return isOrdered(0, compare);
@@ -105,14 +106,19 @@ function isEquality({ operator }: { readonly operator: CompareOperator }): boole
   return operator === "=" || operator === "!=";
 }
 
+type TextCompare = { readonly operator: CompareOperator; readonly operand: ByteRange };
+
+/** The bracket of a JSON object or list would decide, whatever the field that the caller means. */
+function ordersContainer({ type, valueBytes }: StoredRecord, compare: TextCompare): boolean {
+  if (type !== "json" || isEquality(compare) || lengthOf(compare.operand) === 0) return false;
+  return isContainer(valueBytes) && !isContainer(compare.operand);
+}
+
 /** An exponent needs its sign, since "12e4" is more likely an id in hexadecimal digits. */
 const NUMERAL = /^[-+]?\d*\.?\d+(?:e[-+]\d+)?$/iu;
 
 /** Returns whether an ordering would hold for numbers, if both sides are numerals. */
-function asNumerals(
-  value: ByteRange,
-  compare: { readonly operator: CompareOperator; readonly operand: ByteRange },
-): boolean | undefined {
+function asNumerals(value: ByteRange, compare: TextCompare): boolean | undefined {
   const { operand } = compare;
   if (isEquality(compare)) return undefined;
   if (Math.max(lengthOf(value), lengthOf(operand)) > DECIMAL_LENGTH_MAX) return undefined;

@@ -31,6 +31,11 @@ export function contentOf(
   return isQuoted(operand) && !content.startsWith('"') ? undefined : wholeOf(Buffer.from(content));
 }
 
+/** Whether the text begins like a JSON object or list. */
+export function isContainer({ bytes, from, to }: ByteRange): boolean {
+  return /^[\t\n\r ]*[[{]/u.test(bytes.toString("latin1", from, Math.min(to, from + SPARE_BYTES)));
+}
+
 function isQuoted({ bytes, from, to }: ByteRange): boolean {
   return to - from >= 2 && bytes[from] === QUOTE && bytes[to - 1] === QUOTE;
 }

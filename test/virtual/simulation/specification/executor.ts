@@ -169,6 +169,9 @@ export class PlainExecutor {
         const byBytes = isSo(current.value.toString(), compare);
         if (level < LEVEL_14 || this.#isInRun || !/[<>]/u.test(compare.operator)) return byBytes;
         const sides = [current.value.toString(), compare.operand];
+        const [isNested, isLike] = sides.map((text) => /^\s*[[{]/u.test(text));
+        if (current.type === "json" && isNested && !isLike && compare.operand !== "")
+          return "orders-json";
         const [is, operand] = sides
           .filter((text) => /^-?\d+(\.\d+)?$/u.test(text))
           .map(scaledDecimal);
