@@ -3,8 +3,8 @@
  * changes an item of a newer one.
  *
  * No standard lists the fields of a schema. So a field counts as unknown if the schema's output
- * lacks it, and if the new value has the same output with it as without it. The second test finds
- * the fields that a transform reads under another name.
+ * lacks it, and if the old and the new value have the same output with it as without it. The second
+ * test finds the fields that a transform reads under another name.
  */
 import { isSame } from "../encoding/difference.ts";
 import { InvalidArgumentError } from "../errors.ts";
@@ -52,7 +52,8 @@ export async function withUnknownFields(update: ItemUpdate): Promise<object | un
     if (!(await isIgnored(field, next, update))) continue;
     if (path.length > 0) refuseLoss(field);
     refuseIgnoredChange(field, update.input);
-    kept.push(field);
+    // An older release would go on using a renamed field, which no longer changes.
+    if (await isUnread(stored, [name], parse)) kept.push(field);
   }
   for (const field of kept) insert(field);
   return kept.length === 0 ? undefined : Object(next);
@@ -72,13 +73,17 @@ export async function refuseStripped(
   const given: unknown = stored === undefined ? undefined : Object(await parse(stored)).value;
   for (const { name, path } of missingIn(value, input, given)) {
     if (path.length === 0 && Object.hasOwn(Object(stored), name)) continue;
-    const first = await parseInput(input);
-    const rest = await parseInput(without(input, [...path, name]));
-    if (typeof rest === "string" || !agrees(rest, first, await parseInput(input))) continue;
+    if (!(await isUnread(input, [...path, name], parseInput))) continue;
     throw new InvalidArgumentError(
       `the update would not store the field ${[...path, name].join(".")}; add it to the schema, or leave it out`,
     );
   }
+}
+
+async function isUnread(value: unknown, path: Path, parse: ItemUpdate["parse"]): Promise<boolean> {
+  const first = await parse(value);
+  const rest = await parse(without(value, path));
+  return typeof rest !== "string" && agrees(rest, first, await parse(value));
 }
 
 function without(value: unknown, [name, ...rest]: Path): unknown {
