@@ -3,6 +3,7 @@
  */
 
 import { limitArguments } from "../encoding/argument-count.ts";
+import { CALL } from "../encoding/arguments.ts";
 import { copyOfKey, type Key } from "../encoding/key.ts";
 import { UnexpectedResponseError } from "../errors.ts";
 import type { GuardedOptions, ReadOptions } from "../options.ts";
@@ -26,7 +27,8 @@ export class Counter {
   }
 
   /** Adds to the counter and returns the new value. An absent counter is 0. */
-  async add(by = 1, options?: GuardedOptions): Promise<number> {
+  async add(by = 1, given: GuardedOptions = {}): Promise<number> {
+    const options = CALL.check(given, "counter.add");
     const { results } = await this.#kv.txn().add(this.#key, by).commit(options);
     return toNumber(results[0].value, "applied");
   }
