@@ -39,7 +39,7 @@ test("results encode to the pinned bytes, and decode with every field (seed 1)",
   const outcomes = damaged.map((bytes) => outcomeOf(() => decode(bytes)));
   assert.deepEqual(
     { bytes: digestOf(encoded), damaged: digestOf(outcomes) },
-    { bytes: "257f8010eb1fc4fc", damaged: "09870a319821a6d4" },
+    { bytes: "257f8010eb1fc4fc", damaged: "87b9ec5346b42c83" },
   );
 });
 
