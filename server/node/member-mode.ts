@@ -88,7 +88,8 @@ export function serveMachine(
     wallClock: wallTimeMs,
     processIncarnation: randomIdentifier(),
     timing: config,
-    snapshots: config.snapshots,
+    // A program's own machine may change with each deploy.
+    snapshots: { ...config.snapshots, isSavedAtStop: kv === undefined },
     clock,
     random,
     storage,

@@ -155,6 +155,8 @@ export interface SnapshotPolicy {
   readonly largeSnapshotBytes?: number | undefined;
   /** While this node catches up, its own snapshot waits for at most so much log. */
   readonly replayedBytesMax?: number | undefined;
+  /** A stop saves even a short log, which the next start might apply with other code. */
+  readonly isSavedAtStop?: boolean | undefined;
   /** The maximum size of applied entries in memory. Slower followers get them from the disk. */
   readonly memoryBytesMax: number;
 }

@@ -119,7 +119,11 @@ export class NextStart {
     const stillMs = this.#expectedStillMs(nowMs);
     if (this.#imageShare.isLeft(nowMs) && this.#isImageDue(stillMs / 2 ** this.#abandoned)) {
       this.#saveImage(applied, "a pause");
-    } else if (this.#snapshotShare.isLeft(nowMs) && this.#isSnapshotDue(Number.POSITIVE_INFINITY)) {
+    } else if (
+      this.#snapshotShare.isLeft(nowMs) &&
+      this.#maySnapshot &&
+      this.#isLogLong(Infinity)
+    ) {
       this.#takeSnapshot(applied, "a pause");
     }
   }
@@ -155,8 +159,9 @@ export class NextStart {
       if (leftMs <= 0) end();
       else if (this.#afterFile !== undefined) this.#afterFile = next;
       else if (this.#isImageDue(leftMs)) this.#saveImage(applied, "a stop", next);
-      else if (this.#isSnapshotDue(leftMs)) this.#takeSnapshot(applied, "a stop", next);
-      else if (snapshotter.isTaking && this.#isLogLong(leftMs)) snapshotter.onTaken(next);
+      else if (!this.#isWantedAtStop(leftMs)) end();
+      else if (this.#maySnapshot) this.#takeSnapshot(applied, "a stop", next);
+      else if (snapshotter.isTaking) snapshotter.onTaken(next);
       else end();
     };
     this.#ruledOut.clear();
@@ -178,8 +183,13 @@ export class NextStart {
     return isWorthIt(sinceMs ?? estimate.loadMs - estimate.copyMs, estimate.copyMs);
   }
 
-  #isSnapshotDue(limitMs: number): boolean {
-    if (this.#ruledOut.has("snapshot") || !this.#deps.snapshotter.mayTake) return false;
+  get #maySnapshot(): boolean {
+    return !this.#ruledOut.has("snapshot") && this.#deps.snapshotter.mayTake;
+  }
+
+  #isWantedAtStop(limitMs: number): boolean {
+    const { snapshotter, policy } = this.#deps;
+    if (policy.isSavedAtStop === true) return snapshotter.growth.commands > 0;
     return this.#isLogLong(limitMs);
   }
 

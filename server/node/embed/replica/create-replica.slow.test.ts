@@ -111,6 +111,27 @@ test("A call or a read with a wrong option is refused, and not applied", async (
   assert.equal(await replica.call(1, { timeoutMs: Number.POSITIVE_INFINITY }), 1);
 });
 
+test("After a close, a changed apply does not get the earlier calls again", async (context) => {
+  const start = starter(context);
+  let prices: readonly number[] = [];
+  const machineWith = (price: number) => ({
+    apply: () => {
+      prices = [...prices, price];
+    },
+    save: () => prices,
+    load: (saved: readonly number[]) => {
+      prices = saved;
+    },
+  });
+  for (const price of [100, 120, 150]) {
+    prices = [];
+    const replica = start(machineWith(price));
+    await replica.call("order");
+    await replica.close();
+  }
+  assert.deepEqual(prices, [100, 120, 150]);
+});
+
 test("No member starts with an option that it would ignore", () => {
   const machine = { apply: () => 1, save: () => 0, load: () => {} };
   const ignored = [
