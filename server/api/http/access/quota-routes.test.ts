@@ -4,11 +4,21 @@ import { httpRequest, openPorts } from "../../testing/three-ports.ts";
 
 test("a quota evicts only if its body says so", async (context) => {
   const { gateway, ask } = await openPorts(context);
-  const put = (body: object) => ask("http", httpRequest("PUT /v1/quotas", JSON.stringify(body)));
+  const put = (body: object) =>
+    ask("http", httpRequest("PUT /v1/quotas?prefix=", JSON.stringify(body)));
   assert.match(await put({ keysMax: 1 }), /^HTTP\/1.1 200/u);
   assert.equal(gateway.reader.evicts, false);
   assert.match(await put({ keysMax: 1, evict: "allkeys" }), /^HTTP\/1.1 200/u);
   assert.equal(gateway.reader.evicts, true);
+});
+
+test("A quota evicts nothing unless the URL names its keys", async (context) => {
+  const { gateway, ask } = await openPorts(context);
+  const put = (query: string) =>
+    ask("http", httpRequest(`PUT /v1/quotas${query}`, '{"keysMax":1,"evict":"allkeys"}'));
+  for (const query of ["", "?db=0"]) assert.match(await put(query), /^HTTP\/1.1 400.*\?prefix=/su);
+  assert.equal(gateway.reader.evicts, false);
+  assert.match(await put("?db=1"), /^HTTP\/1.1 200/u);
 });
 
 test("A quota is changed or removed only at the revision that the caller names", async (context) => {

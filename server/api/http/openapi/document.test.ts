@@ -195,7 +195,7 @@ const SCRIPT: readonly (readonly [number, string, string?, string?])[] = [
   [200, "POST /v1/queues/g?group=a", "", "job"],
   [200, "PUT /v1/jobs/g/limits", "", '{"rate":5,"per":"1s","eachGroup":{"ordered":true}}'],
   [200, "GET /v1/jobs/g/limits"],
-  [200, "PUT /v1/quotas?dryRun", "", '{"keysMax":1,"evict":"allkeys"}'],
+  [200, "PUT /v1/quotas?prefix=&dryRun", "", '{"keysMax":1,"evict":"allkeys"}'],
   [200, "POST /v1/jobs/g/pause?group=a&for=1h"],
   [200, "GET /v1/jobs/g/groups"],
   [200, "POST /v1/jobs/g/resume?group=a"],
