@@ -157,7 +157,7 @@ export async function role(
     if (name === undefined || (off && allow.length > 0)) {
       throw new UsageError("give the NAME of a role, and either --allow or --off");
     }
-    await client.admin.setRole(name, off ? undefined : allow.map(roleOf));
+    await client.admin.setRole(name, off ? null : allow.map(roleOf));
     return EXIT.ok;
   }
   const roles = (await client.admin.roles()).filter((each) => (name ?? each.name) === each.name);

@@ -19,7 +19,7 @@ async function first<Item>(items: AsyncIterable<Item>): Promise<Item | undefined
 const ROLE = { prefix: "a/", may: ["read"] } as const;
 const IN_A_DATABASE: Readonly<Record<string, Call<{ readonly db?: number }>>> = {
   setQuota: (kv, place) => kv.admin.setQuota("", { keysMax: 10 }, place),
-  "setQuota that removes": (kv, place) => kv.admin.setQuota("", undefined, place),
+  "setQuota that removes": (kv, place) => kv.admin.setQuota("", null, place),
   createToken: (kv, place) =>
     kv.admin.createToken({
       name: "ann",
@@ -39,7 +39,21 @@ test("On the client of another database, a quota and a role must name their data
     await call(kv.database(1), { db: 0 });
   }
   await kv.database(0).admin.setQuota("", { keysMax: 10 });
-  await kv.database(1).admin.setRole("reader", undefined);
+  await kv.database(1).admin.setRole("reader", null);
+});
+
+test("Only null removes a quota or a role, since a missing setting is undefined", async () => {
+  const { admin } = openKv(":memory:");
+  await admin.setQuota("a/", { keysMax: 10 });
+  await admin.setRole("staff", [ROLE]);
+  const counts = async () => [(await admin.quotas()).length, (await admin.roles()).length];
+  const refusal = { ...INVALID, message: /null/u };
+  await assert.rejects(admin.setQuota("a/", undefined as never), refusal);
+  await assert.rejects(admin.setRole("staff", undefined as never), refusal);
+  assert.deepEqual(await counts(), [1, 1]);
+  await admin.setQuota("a/", null);
+  await admin.setRole("staff", null);
+  assert.deepEqual(await counts(), [0, 0]);
 });
 
 const READS: Readonly<Record<string, Call<never>>> = {

@@ -317,7 +317,7 @@ describe("an UnrecoverableError", () => {
     const { runs } = await throwing(queue, [GONE, GONE]);
     await kv.advance(9_000);
     assert.deepEqual([runs.length, (await queue.counts()).delayed], [1, 1]);
-    await kv.admin.setQuota("q:dead", undefined);
+    await kv.admin.setQuota("q:dead", null);
     await kv.advance(1_000);
     assert.deepEqual([runs.length, await deadErrors(queue)], [2, ["gone"]]);
   });

@@ -141,7 +141,7 @@ describe("a dead letter", () => {
     await queue.add("good");
     await (await next(queue)).acknowledge();
     assert.deepEqual(await countsOf(queue), { delayed: 1 });
-    await kv.admin.setQuota("dead", undefined);
+    await kv.admin.setQuota("dead", null);
     await kv.advance(10_000);
     assert.deepEqual(await queue.receive(), []);
     await kv.admin.setQuota("q", { bytesMax: 1 });

@@ -64,7 +64,7 @@ async function asksBeforeCreatingAgain(page: Page): Promise<void> {
   await open(page, "quotas");
   await button(page, "Change: d/").click();
   await page.getByLabel("Max keys").fill("5");
-  await kv.admin.setQuota("d/", undefined);
+  await kv.admin.setQuota("d/", null);
   await fill("d/", 20);
   await page.keyboard.press("Enter");
   await button(page, "Create it again and evict").click();

@@ -24,7 +24,7 @@ test("a quota that is nearly used up, and a backup that failed", async () => {
     await complains(cluster.endpoints, "quota");
     await kv.admin.setQuota("cache/", { bytesMax: 2 ** 40, evict: "allkeys" });
     await complains(cluster.endpoints, "cache-room");
-    await kv.admin.setQuota("cache/", undefined);
+    await kv.admin.setQuota("cache/", null);
     await kv.close();
     await alerts(cluster, calm, "RaftKvQuota");
     const [endpoint = ""] = cluster.endpoints;
