@@ -128,7 +128,7 @@ export function lockOf(
   const text = values.lock ?? (env[LOCK_VARIABLE] || undefined);
   if (text === undefined) return undefined;
   const [, name = "", token = ""] = /^([^;]+);(\d{1,15})$/.exec(text) ?? [];
-  if (name === "") throw new UsageError(`a lock must be NAME;TOKEN, not ${text}`);
+  if (name === "") throw new UsageError(`a lock must be NAME;TOKEN, not ${text || "empty"}`);
   return { name: decodeURIComponent(name), token: Number(token) };
 }
 
@@ -136,11 +136,12 @@ export function byteCount(name: string, text: string | undefined, min = 0): numb
   if (text === undefined) return undefined;
   const bytes = sizeBytes(text);
   if (bytes !== undefined && bytes >= min) return bytes;
-  throw new UsageError(`${name}: a size must be like 65536, 64KiB or 2MiB, not ${text}`);
+  throw new UsageError(`${name}: a size must be like 65536, 64KiB or 2MiB, not ${text || "empty"}`);
 }
 
 export function wholeNumber(name: string, text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
-  if (!/^\d{1,15}$/.test(text)) throw new UsageError(`${name} must be a whole number, not ${text}`);
+  if (!/^\d{1,15}$/.test(text))
+    throw new UsageError(`${name} must be a whole number, not ${text || "empty"}`);
   return Number(text);
 }

@@ -78,7 +78,7 @@ async function create(context: Context, name: string, values: Values): Promise<n
   const { role: roleNames = [] } = values;
   if ((admin === true) === (allow.length + roleNames.length > 0 || backup === true)) {
     throw new UsageError(
-      "give the token permissions with --allow RIGHTS:PREFIX, --role, --backup or --admin",
+      "give the token permissions with --allow RIGHTS:PREFIX, --role or --backup, or else --admin alone",
     );
   }
   const ttlMs = ttlMsOf(ttl);
