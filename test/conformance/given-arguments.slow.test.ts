@@ -56,6 +56,23 @@ test("Only null removes a quota or a role, since a missing setting is undefined"
   assert.deepEqual(await counts(), [0, 0]);
 });
 
+test("A call that returns an iterator refuses a callback at once, since no loop follows", () => {
+  const kv = openKv(":memory:");
+  const items = kv.collection("c");
+  const callback = (() => {}) as never;
+  for (const call of [
+    () => kv.watch(callback),
+    () => kv.watch("a/", callback),
+    () => kv.entries("a/", callback),
+    () => kv.keys("a/", callback),
+    () => kv.exportLines(callback),
+    () => kv.backup(callback),
+    () => items.watch(callback),
+    () => items.items(callback),
+  ])
+    assert.throws(call, { ...INVALID, message: /for await/u }, String(call));
+});
+
 const READS: Readonly<Record<string, Call<never>>> = {
   list: (kv, range) => kv.list(range),
   listKeys: (kv, range) => kv.listKeys(range),

@@ -41,3 +41,25 @@ test("An update that spreads a JSON text into its characters is refused", async 
   await kv.putJson("word", "ab");
   assert.deepEqual(await kv.updateJson<unknown>("word", (word) => [...String(word)]), ["a", "b"]);
 });
+
+test("The content of a JSON string does not become a value of another type", async () => {
+  const kv = openKv(":memory:");
+  for (const content of ["12345", "1.10", "true", '{"a":1}']) {
+    await kv.putJson("k", content);
+    const trimmed = kv.update("k", (entry) => String(entry?.value).trim());
+    await assert.rejects(trimmed, { code: "INVALID_ARGUMENT", message: /updateJson/u });
+    await kv.update("k", (entry) => JSON.stringify(entry?.value));
+    await kv.update("k", (entry) => String(entry?.value), { type: "json" });
+    assert.deepEqual((await kv.get("k"))?.value, JSON.parse(content));
+  }
+  await kv.putJson("k", "pending");
+  await kv.update("k", () => '{"done":true}');
+  assert.deepEqual((await kv.get("k"))?.value, { done: true });
+});
+
+test('With json: "text", an update changes the text of a JSON number', async () => {
+  const kv = openKv(":memory:", { client: { json: "text" } });
+  await kv.putJson("k", 12);
+  await kv.update("k", (entry) => `${entry?.value}3`);
+  assert.equal((await kv.get("k"))?.value, "123");
+});
