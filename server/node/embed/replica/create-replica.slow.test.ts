@@ -132,6 +132,33 @@ test("After a close, a changed apply does not get the earlier calls again", asyn
   assert.deepEqual(prices, [100, 120, 150]);
 });
 
+test("An object that the state holds twice is still one object after a restart", async (context) => {
+  const start = starter(context);
+  type Task = { isDone: boolean };
+  let state: { list: Task[]; byId: Record<string, Task> } = { list: [], byId: {} };
+  const machine = {
+    apply: (id: unknown) => {
+      const known = Object.entries(state.byId).find(([name]) => name === id)?.[1];
+      if (known !== undefined) known.isDone = true;
+      const task = { isDone: false };
+      if (known === undefined)
+        state = { list: [...state.list, task], byId: { ...state.byId, [String(id)]: task } };
+    },
+    save: () => state,
+    load: (saved: typeof state) => {
+      state = saved;
+    },
+  };
+  for (const ids of [["a", "b", "__proto__"], [], ["a", "__proto__"]]) {
+    state = { list: [], byId: {} };
+    const replica = start(machine);
+    await replica.ready();
+    for (const id of ids) await replica.call(id);
+    await replica.close();
+  }
+  assert.deepEqual(state.list, [{ isDone: true }, { isDone: false }, { isDone: true }]);
+});
+
 test("No member starts with an option that it would ignore", () => {
   const machine = { apply: () => 1, save: () => 0, load: () => {} };
   const ignored = [

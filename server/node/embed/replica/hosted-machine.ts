@@ -21,6 +21,7 @@ import { type Answer, Answers, type SavedCaller } from "./answers.ts";
 import { decodeCall, type MachineAnswer, type MachineCall } from "./call.ts";
 import { exactJson } from "./exact-json.ts";
 import type { Machine } from "./machine.ts";
+import { type Sharing, shareAgain, sharingsIn } from "./shared-objects.ts";
 
 const HASH_VERSION = 1;
 const PIECE_BYTES = 256 * 1024;
@@ -33,6 +34,8 @@ interface Saved {
   readonly hash: readonly [number, number];
   readonly callers: readonly SavedCaller[];
   readonly state: unknown;
+  /** Absent in the snapshots of releases before 3.0.0. */
+  readonly sharings?: readonly Sharing[];
 }
 
 type Guest = Machine<unknown, unknown> & { readonly isPaused?: boolean };
@@ -103,12 +106,14 @@ export class HostedMachine implements ReplicatedMachine<KvResult> {
   /** An exception would end all members at once. After a failed snapshot, the log is kept. */
   #save(): Buffer | StateGivenUpError {
     try {
+      const state = this.#machine.save();
       const saved: Saved = {
         revision: this.#revision,
         featureLevel: this.#featureLevel,
         hash: this.#hash,
         callers: this.#answers.save(),
-        state: this.#machine.save(),
+        state,
+        sharings: sharingsIn(state),
       };
       return Buffer.from(exactJson("the result of save", saved));
     } catch (cause) {
@@ -124,11 +129,12 @@ export class HostedMachine implements ReplicatedMachine<KvResult> {
     };
   }
 
-  #restore({ revision, featureLevel, hash, callers, state }: Saved): void {
+  #restore({ revision, featureLevel, hash, callers, state, sharings = [] }: Saved): void {
     this.#raiseFeatureLevel(featureLevel);
     this.#revision = revision;
     this.#hash = hash;
     this.#answers.load(callers);
+    shareAgain(state, sharings);
     this.#machine.load(state as never);
   }
 
