@@ -31,7 +31,20 @@ export function parse(name: CommandName, args: string[]) {
   );
   const repeated = single.find((option, at) => single.indexOf(option) < at);
   if (repeated !== undefined) throw new UsageError(`--${repeated} is given twice`);
+  if (name === "lock") requireWholeProgram(parsed);
   return parsed;
+}
+
+/** The parser would keep a program's options, and take its first word for a missing name. */
+function requireWholeProgram({ tokens, positionals }: ReturnType<typeof parseWords>): void {
+  const kinds = tokens.map(({ kind }) => kind);
+  const nameAt = kinds.indexOf("positional");
+  const programAt = kinds.indexOf("positional", nameAt + 1);
+  if (programAt === -1) return;
+  const lacksName = kinds[nameAt - 1] === "option-terminator" && !positionals[0]?.startsWith("-");
+  if (!lacksName && kinds.slice(programAt).every((kind) => kind === "positional")) return;
+  const problem = lacksName ? "the name is missing" : "the program's options need -- before it";
+  throw new UsageError(`${problem}; usage: raft-kv ${usageOf("lock")}`);
 }
 
 /** The parser keeps only the last value. A common option may thus override that of an alias. */

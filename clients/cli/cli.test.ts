@@ -26,6 +26,16 @@ test("a value from standard input is written as it is", async () => {
   );
 });
 
+test("lock takes no option of its program, and no program for its name", async () => {
+  const { run, cluster } = commandLine();
+  for (const line of ["lock L prog --ttl 1h", "lock L git checkout -- file", "lock -- sh job.sh"]) {
+    const [code, , said] = await run(line);
+    assert.equal(code, EXIT.usage, line);
+    assert.match(said, /lock NAME -- PROGRAM/u);
+  }
+  assert.deepEqual(cluster.seen, []);
+});
+
 test("get prints text with a newline, and bytes exactly when asked", async () => {
   const { run, cluster } = commandLine();
   cluster.fault = () => ({ status: 200, body: "hello" });
