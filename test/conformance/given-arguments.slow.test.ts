@@ -56,6 +56,19 @@ test("Only null removes a quota or a role, since a missing setting is undefined"
   assert.deepEqual(await counts(), [0, 0]);
 });
 
+test("A collection, a queue, a counter or a last page is no range of all keys", async () => {
+  const kv = openKv(":memory:");
+  await kv.put("users/ann", "1");
+  const lastPage = await kv.list({ prefix: "users/" });
+  for (const range of [kv.collection("users"), kv.queue("q"), kv.counter("n"), lastPage]) {
+    for (const [name, read] of Object.entries(READS))
+      await assert.rejects(read(kv, range as never), INVALID, name);
+  }
+  await kv.put("users/bob", "2");
+  const next = await kv.list(await kv.list({ prefix: "users/", limit: 1 }));
+  assert.equal(next.items[0]?.key, "users/bob");
+});
+
 test("A call that returns an iterator refuses a callback at once, since no loop follows", () => {
   const kv = openKv(":memory:");
   const items = kv.collection("c");
