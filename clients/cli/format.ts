@@ -41,9 +41,9 @@ export function jsonVersion(version: Version): string {
  * Formats a record for `-o json`: bytes are base64 with an additional field, as in the HTTP API.
  */
 export function jsonEntry(entry: Entry): string {
-  const { revision, createRevision, version, type, ttlMs, time } = entry;
+  const { revision, createRevision, version, type, ttlMs, leaseId, time } = entry;
   const key = jsonMembers(jsonKey(entry.key));
-  const rest = jsonMembers({ type, revision, createRevision, version, ttlMs, time });
+  const rest = jsonMembers({ type, revision, createRevision, version, ttlMs, leaseId, time });
   return `{${key},"value":${jsonValue(entry)},${rest}}`;
 }
 

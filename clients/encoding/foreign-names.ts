@@ -33,6 +33,7 @@ const SAID_BY_AN_ANSWER: ReadonlySet<string> = new Set([
   "version",
   "time",
   "principal",
+  "leaseId",
   "items",
   "prefixes",
 ]);

@@ -82,6 +82,16 @@ test("a list has collections only on request, and otherwise says that it lacks t
   assert.deepEqual(await type("list", "lists/c"), [0, "lists/color\tblue\n", ""]);
 });
 
+test("a listed record names its lease, so that an import does not make it permanent", async () => {
+  const lease = await client.lease({ ttl: "1m" });
+  await client.put("services/a", "up", { lease });
+  const [, listed] = await type("list", "services/", "-o", "json");
+  assert.equal(JSON.parse(String(listed)).leaseId, String(lease.id));
+  const record = (await client.get("services/a")) ?? assert.fail("the key exists");
+  assert.equal((await client.put("services/b", "up", record)).ok, true);
+  await lease.revoke();
+});
+
 test("an update of a key with a collection fails at once", async () => {
   await addMember("updated");
   let calls = 0;
