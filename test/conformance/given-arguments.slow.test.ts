@@ -69,6 +69,24 @@ test("A collection, a queue, a counter or a last page is no range of all keys", 
   assert.equal(next.items[0]?.key, "users/bob");
 });
 
+test("A read that is a step of a transaction cannot pass for its record", async (context) => {
+  const kv = openKv(":memory:");
+  context.after(() => kv.close());
+  assert.throws(() => Object(kv.txn().get("a")).value, { ...INVALID, message: /commit/u });
+  for (const step of ["get", "range"] as const) {
+    const queue = kv.queue(step);
+    await queue.add(1);
+    const end = await new Promise((resolve) => {
+      const handler: Parameters<typeof queue.work>[0] = (_job, _signal, txn) => {
+        const isSent = step === "get" ? txn.get("sent") : txn.range({ prefix: "sent" });
+        if (!isSent) txn.put("sent", "1");
+      };
+      void queue.work(handler, { onError: resolve, onAcknowledged: resolve });
+    });
+    assert.match(String(end), /kv\.get/u, step);
+  }
+});
+
 test("A call that returns an iterator refuses a callback at once, since no loop follows", () => {
   const kv = openKv(":memory:");
   const items = kv.collection("c");
