@@ -44,7 +44,7 @@ function requireWholeProgram({ tokens, positionals }: ReturnType<typeof parseWor
   const lacksName = kinds[nameAt - 1] === "option-terminator" && !positionals[0]?.startsWith("-");
   if (!lacksName && kinds.slice(programAt).every((kind) => kind === "positional")) return;
   const problem = lacksName ? "the name is missing" : "the program's options need -- before it";
-  throw new UsageError(`${problem}; usage: raft-kv ${usageOf("lock")}`);
+  throw new UsageError(`${problem}; use ${usageOf("lock")}`);
 }
 
 /** The parser keeps only the last value. A common option may thus override that of an alias. */

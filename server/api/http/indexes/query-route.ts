@@ -46,7 +46,7 @@ const OTHER_CURSOR = badRequest(
   "This cursor is not one of this query. Give the same equal, start, end and reverse with each page.",
 );
 const REDEFINED =
-  "The index was dropped, and declared again with another definition than this query expects.";
+  "The index of this name has another definition than this query expects; it may have been declared again.";
 
 /** A query that its index can answer. */
 interface Planned extends EntryRange {
