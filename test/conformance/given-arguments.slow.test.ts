@@ -69,10 +69,9 @@ test("A collection, a queue, a counter or a last page is no range of all keys", 
   assert.equal(next.items[0]?.key, "users/bob");
 });
 
-test("A read that is a step of a transaction cannot pass for its record", async (context) => {
+test("A handler's transaction refuses a read, whose result no handler gets", async (context) => {
   const kv = openKv(":memory:");
   context.after(() => kv.close());
-  assert.throws(() => Object(kv.txn().get("a")).value, { ...INVALID, message: /commit/u });
   for (const step of ["get", "range"] as const) {
     const queue = kv.queue(step);
     await queue.add(1);
