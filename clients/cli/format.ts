@@ -1,6 +1,7 @@
 /** Formats records and status for the command line. */
 
 import type { WatchEvent, WatchedChange } from "../calls/watch-message.ts";
+import { wallTimeMs } from "../clock.ts";
 import type { WaitingUpgrade } from "../contract/status-contract.ts";
 import type { StatusResponse } from "../contract.ts";
 import { toBase64 } from "../encoding/bytes.ts";
@@ -43,7 +44,10 @@ export function jsonVersion(version: Version): string {
 export function jsonEntry(entry: Entry): string {
   const { revision, createRevision, version, type, ttlMs, leaseId, time } = entry;
   const key = jsonMembers(jsonKey(entry.key));
-  const rest = jsonMembers({ type, revision, createRevision, version, ttlMs, leaseId, time });
+  // An import of these lines would otherwise start the remaining time again.
+  const expiresAt = ttlMs === undefined ? undefined : wallTimeMs() + ttlMs;
+  const life = { ttlMs, expiresAt, leaseId };
+  const rest = jsonMembers({ type, revision, createRevision, version, ...life, time });
   return `{${key},"value":${jsonValue(entry)},${rest}}`;
 }
 

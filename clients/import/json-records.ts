@@ -38,6 +38,7 @@ class JsonRecords {
   readonly #options: ReadOptions;
   #ignoredFields: readonly string[] | undefined;
   #form: string | undefined;
+  #last: Fields | undefined;
   /** The last piece of a collection that is not complete yet. */
   #open: { readonly key: unknown; readonly piece: number; readonly place: Place } | undefined;
 
@@ -50,6 +51,7 @@ class JsonRecords {
       const record = parseRecord(json);
       if (HEADING.test(Object.keys(record).join())) return this.skip(place);
       this.#follow(record, place);
+      this.#refuseHistory(record);
       const { format } = this.#options;
       const form = format === undefined ? formOf(record) : CHOSEN[format];
       if (this.#form === undefined && !("key" in record || "Key" in record)) {
@@ -91,6 +93,15 @@ class JsonRecords {
         this.#ignoredFields = [...known, field];
       }
     }
+  }
+
+  /** `get --history` prints the newest version first, which the others would overwrite. */
+  #refuseHistory({ key, database, revision }: Fields): void {
+    const last = this.#last;
+    this.#last = { key, database, revision };
+    if (last === undefined || key !== last["key"] || database !== last["database"]) return;
+    if (Number(revision) < Number(last["revision"]))
+      invalid("it is an older version of the record before; keep one of them");
   }
 
   /** Checks that no line of a collection is missing. */

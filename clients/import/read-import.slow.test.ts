@@ -433,6 +433,13 @@ test("a record with a repeated field is refused, and a value may have one", asyn
   assert.equal(Object(records[0])[1], '{"a":1,"a":2}');
 });
 
+test("the history of a key is refused, since its oldest value would be written last", async () => {
+  const lines = (...revisions: readonly number[]) =>
+    revisions.map((revision) => `{"key":"k","value":"v","revision":${revision}}\n`).join("");
+  await assert.rejects(read(lines(3, 2)), { message: /^line 2: it is an older version/u });
+  assert.equal((await read(lines(2, 3))).records.length, 2);
+});
+
 test("the time of a record that somebody wrote by hand is kept or refused", async () => {
   const line = (ending: string) => `{"key":"a","value":"1",${ending}}\n`;
   assert.deepEqual((await read(line('"ttl":"30s"'))).records, [["a", "1", 30_000]]);

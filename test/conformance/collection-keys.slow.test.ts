@@ -92,6 +92,14 @@ test("a listed record names its lease, so that an import does not make it perman
   await lease.revoke();
 });
 
+test("a listed record has its deadline, so that a later import does not revive it", async () => {
+  const beforeMs = Date.now();
+  await client.put("visits/a", "1", { ttl: "1h" });
+  const [, listed] = await type("list", "visits/", "-o", "json");
+  const { expiresAt, ttlMs } = JSON.parse(String(listed));
+  assert.ok(expiresAt >= beforeMs + ttlMs && expiresAt <= Date.now() + ttlMs, String(listed));
+});
+
 test("an update of a key with a collection fails at once", async () => {
   await addMember("updated");
   let calls = 0;
