@@ -229,7 +229,11 @@ test("a quota can evict, if it has a maximum", async () => {
   await run("quota c/ --max-keys 6 --evict volatile");
   assert.equal(cluster.seen.at(-1)?.body, '{"keysMax":6,"evict":"volatile"}');
   assert.equal((await run("quota"))[1], "c/\t0/- bytes\t0/6 keys\tevicts volatile\n");
-  for (const wrong of ["--warn-keys 6 --evict allkeys", "--max-keys 6 --evict lru"]) {
+  for (const wrong of [
+    "--warn-keys 6 --evict allkeys",
+    "--max-keys 6 --evict lru",
+    "--max-bytes 500 --evict allkeys",
+  ]) {
     assert.equal((await run(`quota c/ ${wrong}`))[0], EXIT.usage, wrong);
   }
 });

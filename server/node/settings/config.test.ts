@@ -309,6 +309,7 @@ const BAD_VALUES: readonly (readonly [readonly string[], RegExp])[] = [
   [["--id", "1", "--listen", "8001"], /must be host:port, such as 127\.0\.0\.1:8001/u],
   [["--id", "1", "--listen", "127.0.0.1:99999"], /must be host:port/u],
   [["--id", "1", "--listen", "127.0.0.1:9001"], /are both 127\.0\.0\.1:9001/u],
+  [["--id", "1", "--data", "~/kv"], /--data ~\/kv: no shell has replaced the ~/u],
   [["--id", "1", "--data", ":memory:"], /--data :memory: would be a directory.*openKv/u],
   [["--id", "1", "--listen", "127.0.0.1:6000"], /6000: fetch and browsers do not allow this port/u],
   [["--id", "1000"], /has no default ports/u],
