@@ -198,7 +198,7 @@ export async function* arrayItems(
   checkEnd(opening, array.rest, isAnswer);
   records.end();
   // etcd omits empty values, so nothing else tells such a file from one of empty values.
-  if (isAnswer && number > 1 && !hasValues) invalid(NO_VALUES);
+  if (isAnswer && number > 0 && !hasValues) invalid(NO_VALUES);
 }
 
 function placeOf(number: number, { line }: Element): Place {

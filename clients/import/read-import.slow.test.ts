@@ -135,6 +135,8 @@ test("an answer of etcd is read in whatever order a program has put its fields",
 test("an answer of etcd without values is not taken for one with empty values", async () => {
   const keysOnly = ETCD.replaceAll(/,"value":"[^"]*"/gu, "");
   await assert.rejects(read(keysOnly), { message: /^no key has a value: .* --keys-only;/u });
+  const one = `{${HEADER},"kvs":[{"key":"YQ==","mod_revision":1}],"count":1}`;
+  await assert.rejects(read(one), { message: /--keys-only/u });
 });
 
 test("what redis-dump prints keeps its time, with and without base64", async () => {
