@@ -86,6 +86,28 @@ test("A handler's transaction refuses a read, whose result no handler gets", asy
   }
 });
 
+test("A job's id that is cut, or in the path of a call, acts on nothing else", async () => {
+  const kv = openKv(":memory:");
+  const queue = kv.queue("q");
+  const [, id = ""] = (await queue.addMany(["ann", "bob"])) ?? [];
+  const cut = String(Number.parseInt(id, 10));
+  for (const call of [
+    () => queue.cancel({ ids: [cut] }),
+    () => queue.acknowledge(cut),
+    () => queue.get(cut),
+  ])
+    await assert.rejects(call(), { code: "BAD_REQUEST" }, String(call));
+  for (const path of [`ack/${id}`, `${id}/release/${id}`, id]) {
+    const response = await kv.fetch(`http://kv/v1/queues/q/${path}`, {
+      method: "POST",
+      body: "{}",
+    });
+    assert.equal(response.status, 400, path);
+  }
+  assert.equal((await queue.counts()).waiting, 2);
+  assert.equal((await kv.queues()).length, 1);
+});
+
 test("A call that returns an iterator refuses a callback at once, since no loop follows", () => {
   const kv = openKv(":memory:");
   const items = kv.collection("c");

@@ -13,11 +13,15 @@ import { pathOf } from "../routing/path-pattern.ts";
 import { afterRead } from "./after-read.ts";
 
 const NEAR_MISS = new RegExp(`^/v1/queues/.*/(${JOB_ACTIONS.join("|")}|)$`, "u");
+/** The id of a job has a time in milliseconds. */
+const ENDS_IN_ID = /^\/v1\/queues\/.*\/\d{13}-\d+$/u;
+const ID_IN_PATH =
+  "This would create a queue whose name ends with the id of a job. Give the id as ?id=; for such a name, write the slash as %2F.";
 
 /** Returns the path to suggest instead, if the path of an add looks like a mistake. */
 export function nearMissIn({ target }: RequestView): string | undefined {
   const action = NEAR_MISS.exec(pathOf(target))?.[1];
-  if (action === undefined) return undefined;
+  if (action === undefined) return ENDS_IN_ID.test(pathOf(target)) ? ID_IN_PATH : undefined;
   const meant =
     action === "" ? "Leave out the last slash" : `That call is at /v1/jobs/{name}/${action}`;
   return `This would create a queue whose name ends with /${action}. ${meant}; for such a name, write the slash as %2F.`;

@@ -62,10 +62,18 @@ const maxDeliveries = integer(1, DELIVERIES_MAX)
   .describe("Move a job to the dead-letter queue after this many deliveries.");
 
 const IDS = `must be given for 1 to ${LIMITS.jobsMax} jobs, each like ?id=1700000000000-0`;
+const JOB_ID = /^\d{1,19}-\d{1,19}$/;
+/** As in Redis, `-0` may be left out. */
+const idBound = z
+  .string()
+  .meta({ pattern: JOB_ID.source })
+  .transform((id) => idFrom(id))
+  .pipe(z.string(IDS));
+/** An id without its second part would name the first job of that millisecond. */
 const jobId = z
   .string()
-  .meta({ pattern: /^\d{1,19}-\d{1,19}$/.source })
-  .transform((id) => idFrom(id))
+  .meta({ pattern: JOB_ID.source })
+  .transform((id) => (id.includes("-") ? idFrom(id) : undefined))
   .pipe(z.string(IDS));
 
 const RECEIPTS = `must be given for 1 to ${LIMITS.jobsMax} jobs, each as its claim returned it`;
@@ -242,7 +250,7 @@ export const jobListQuery = countsQuery
   .extend({
     state: z.enum(JOB_STATES, `must be one of ${JOB_STATES.join(", ")}`).describe("Which jobs."),
     limit: limitOf("jobs", LIMITS.jobsMax, LIMITS.jobsMax),
-    after: jobId.optional().describe("Only dead letters after this id."),
+    after: idBound.optional().describe("Only dead letters after this id."),
     cursor: z
       .string()
       .transform(refusing((text) => positionIn(text) ?? badRequest("This is not a valid cursor.")))
