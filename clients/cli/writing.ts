@@ -122,9 +122,9 @@ async function delRange(context: Context, typed: string | undefined, values: Val
       prefix === undefined ? { all: true, collections } : { prefix, collections },
       options,
     );
-    const text = isJson
-      ? jsonLine({ deleted, revision, revisions })
-      : `${deleted} deleted, revision ${revision}`;
+    // Without a deletion, `undo` of this revision would revert another write.
+    const own = deleted > 0 ? `, revision ${revision}` : "";
+    const text = isJson ? jsonLine({ deleted, revision, revisions }) : `${deleted} deleted${own}`;
     await write(io.stdout, `${text}\n`);
     if (revisions !== undefined && !isJson) await say(io, undo(revisions));
     return deleted > 0 ? EXIT.ok : EXIT.absent;

@@ -100,6 +100,10 @@ test("a listed record has its deadline, so that a later import does not revive i
   assert.ok(expiresAt >= beforeMs + ttlMs && expiresAt <= Date.now() + ttlMs, String(listed));
 });
 
+test("a deletion of nothing prints no revision, since that is another write's", async () => {
+  assert.deepEqual(await type("del", "nothing/", "--prefix"), [1, "0 deleted\n", ""]);
+});
+
 test("an update of a key with a collection fails at once", async () => {
   await addMember("updated");
   let calls = 0;
