@@ -372,7 +372,7 @@ describe("a database", () => {
       skipped: 0,
     });
     assert.equal((await kv.database(2).history("b")).versions.length, 1);
-    await assert.rejects(other.watch("a").next(), /Unknown parameter db/u);
+    await assert.rejects(other.watch("a").next(), /only database 0/u);
     await assert.rejects(other.deleteRange(""), /all=true/u);
     assert.equal((await other.deleteRange({ all: true, collections: false })).deleted, 3);
     assert.deepEqual(

@@ -38,6 +38,7 @@ test("An update that spreads a JSON text into its characters is refused", async 
     const parsed = await kv.updateJson<unknown>("json", (value) => JSON.parse(String(value)));
     assert.deepEqual(parsed, JSON.parse(text));
   }
+  await assert.rejects(kv.putJson("put", { ...Object('{"a":1}'), b: 2 }), refusal);
   await kv.putJson("word", "ab");
   assert.deepEqual(await kv.updateJson<unknown>("word", (word) => [...String(word)]), ["a", "b"]);
 });
