@@ -42,6 +42,11 @@ export const ANNOUNCED: readonly Announced[] = [
     call: `GET ${path}`,
     added: /,"collection":true/u,
   })),
+  {
+    reason: "The id of a job needs its second part.",
+    leavesOut: ({ path, query }) =>
+      /^\/v1\/(?:jobs|queues)\//u.test(path) && query.some((part) => /^id=\d+$/u.test(part)),
+  },
   { reason: "A delayed job keeps its date.", call: "GET /v1/export", added: /,"dueAt":[^,}]+/gu },
   ...["/v1/export", "/v1/keys", "/v1/collections/:key", "/v1/quotas"].map((path) => ({
     reason: "A queue stores its clock, and so has more bytes.",
